@@ -9,7 +9,7 @@
 namespace ostraka::codec {
 namespace {
 
-constexpr std::uint8_t kFormatVersion = 1;
+constexpr std::uint8_t kDirectoryFormat = 1;
 // From cluster version 3 on, and only where reads are spread.
 constexpr std::uint8_t kKeyspaceWithReads = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -181,7 +181,7 @@ std::string encode(const model::KeyspaceRecord& record) {
   std::string out;
   base::Writer writer(out);
   const bool has_reads = record.reads != model::ReadSpread::near;
-  writer.u8(has_reads ? kKeyspaceWithReads : kFormatVersion);
+  writer.u8(has_reads ? kKeyspaceWithReads : kDirectoryFormat);
   writer.varint(record.id.value());
   writer.bytes(record.name);
   writer.u32(record.database);
@@ -203,7 +203,7 @@ std::string encode(const model::KeyspaceRecord& record) {
 std::string encode(const model::ShardRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kFormatVersion);
+  writer.u8(kDirectoryFormat);
   writer.varint(record.id.value());
   write_bounds(record.bounds, writer);
   write_holders(record.founders, writer);
@@ -215,7 +215,7 @@ std::string encode(const model::ShardRecord& record) {
 std::string encode(const model::NodeRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kFormatVersion);
+  writer.u8(kDirectoryFormat);
   writer.varint(record.id.value());
   writer.u8(record.draining ? 1 : 0);
   write_texts(record.labels, writer);
@@ -226,7 +226,7 @@ std::string encode(const model::NodeRecord& record) {
 std::string encode(const model::RecoveryRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kFormatVersion);
+  writer.u8(kDirectoryFormat);
   writer.varint(record.id.shard.value());
   writer.varint(record.successor.value());
   writer.varint(record.survivor.node.value());
@@ -237,7 +237,7 @@ std::string encode(const model::RecoveryRecord& record) {
 std::string encode(const model::OrderRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kFormatVersion);
+  writer.u8(kDirectoryFormat);
   writer.varint(record.id.shard.value());
   writer.u8(static_cast<std::uint8_t>(record.id.kind));
   writer.u8(static_cast<std::uint8_t>(record.state));
@@ -251,7 +251,7 @@ std::string encode(const model::OrderRecord& record) {
 std::string encode_directory_head(const model::Directory& directory) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kFormatVersion);
+  writer.u8(kDirectoryFormat);
   writer.varint(directory.next_keyspace.value());
   writer.varint(directory.next_shard.value());
   return out;
@@ -262,7 +262,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   base::Reader in(value);
   const std::uint8_t version = in.u8();
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
-  const bool is_known = version == kFormatVersion ||
+  const bool is_known = version == kDirectoryFormat ||
                         (version == kKeyspaceWithReads && is_keyspace) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
@@ -311,14 +311,14 @@ void sort_directory(model::Directory& directory) {
 
 void encode_bounds(const model::ShardBounds& bounds, std::string& out) {
   base::Writer writer(out);
-  writer.u8(kFormatVersion);
+  writer.u8(kDirectoryFormat);
   write_bounds(bounds, writer);
 }
 
 base::Result<model::ShardBounds> decode_bounds(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t version = in.u8();
-  if (in.ok() && version != kFormatVersion) {
+  if (in.ok() && version != kDirectoryFormat) {
     return base::fail(base::ErrorCode::format_unknown, "bounds of a shard");
   }
   model::ShardBounds bounds;

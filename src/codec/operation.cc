@@ -12,7 +12,7 @@
 namespace ostraka::codec {
 namespace {
 
-constexpr std::uint8_t kFormatVersion = 1;
+constexpr std::uint8_t kCommandFormat = 1;
 // Where the operation count begins; it takes one byte unless there are more than 127.
 constexpr std::size_t kCountOffset = 1;
 // code, fields, keyspace
@@ -111,7 +111,7 @@ void CommandBuilder::add(const Operation& operation) {
   OSTRAKA_ASSERT(is_known(static_cast<std::uint8_t>(operation.code)), "an operation that exists");
   base::Writer writer(body_);
   if (body_.empty()) {
-    writer.u8(kFormatVersion);
+    writer.u8(kCommandFormat);
     writer.u8(0);
   }
   const unsigned fields = fields_of(operation);
@@ -149,7 +149,7 @@ void CommandBuilder::add(const Operation& operation) {
 std::string CommandBuilder::take() {
   if (body_.empty()) {
     base::Writer writer(body_);
-    writer.u8(kFormatVersion);
+    writer.u8(kCommandFormat);
     writer.u8(0);
   }
   if (count_ < 0x80) {
@@ -166,7 +166,7 @@ std::string CommandBuilder::take() {
 
 CommandReader::CommandReader(base::ByteView encoded) : in_(encoded) {
   const std::uint8_t version = in_.u8();
-  version_known_ = !in_.ok() || version == kFormatVersion;
+  version_known_ = !in_.ok() || version == kCommandFormat;
   if (version_known_) {
     count_ = read_u32(in_);
     if (count_ > in_.remaining() / kOperationBytesMin) {

@@ -11,7 +11,7 @@
 namespace ostraka::codec {
 namespace {
 
-constexpr std::uint8_t kFormatVersion = 1;
+constexpr std::uint8_t kMessageFormat = 1;
 
 // Which fields are there; a field that is not has its default.
 constexpr std::uint64_t kReject = 1U << 0;
@@ -160,7 +160,7 @@ base::Status decode_fields(base::Reader& reader, std::uint64_t fields, protocol:
 void encode_message(const protocol::Message& m, std::string& out) {
   base::Writer writer(out);
   const std::uint64_t fields = fields_of(m);
-  writer.u8(kFormatVersion);
+  writer.u8(kMessageFormat);
   writer.u8(m.kind);
   writer.varint(m.from.value());
   writer.varint(m.to.value());
@@ -207,7 +207,7 @@ base::Result<std::size_t> decode_message(base::ByteView body, protocol::Message&
   if (!reader.ok()) {
     return base::fail(base::ErrorCode::malformed, "message: too short");
   }
-  if (version != kFormatVersion || (fields & ~kAll) != 0) {
+  if (version != kMessageFormat || (fields & ~kAll) != 0) {
     return base::fail(base::ErrorCode::format_unknown, "message: version or fields");
   }
   constexpr std::uint64_t kNodeMax = std::numeric_limits<model::NodeId::rep>::max();

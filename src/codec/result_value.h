@@ -82,6 +82,8 @@ class ResultReader {
   explicit ResultReader(base::ByteView encoded) : in_(encoded) {}
   // The next value; false at the end. Errors: malformed.
   [[nodiscard]] base::Result<bool> next(ResultValue& value);
+  // The same for who expects a value: false at the end, and at what is malformed.
+  [[nodiscard]] bool take(ResultValue& value) { return next(value).value_or(false); }
   // Bytes behind the values that were read.
   [[nodiscard]] std::size_t remaining() const { return in_.remaining(); }
 

@@ -9,7 +9,7 @@
 namespace ostraka::kv {
 namespace {
 
-constexpr std::uint8_t kFormatVersion = 1;
+constexpr std::uint8_t kKeyspaceFormat = 1;
 // With what swaps have left behind.
 constexpr std::uint8_t kFormatVersionSwapped = 2;
 
@@ -29,7 +29,7 @@ base::Status Keyspaces::load(port::Engine& engine, model::ShardId shard) {
     if (in.ok() && version == kFormatVersionSwapped) {
       state.stored_as = model::KeyspaceId(in.u32());
       state.swapped_at = in.u64();
-    } else if (in.ok() && version != kFormatVersion) {
+    } else if (in.ok() && version != kKeyspaceFormat) {
       return base::fail(base::ErrorCode::format_unknown, "keyspace record");
     }
     if (!in.finished() || it->key().size() != lower.size() + 4) {
@@ -113,7 +113,7 @@ void Keyspaces::store(model::ShardId shard, model::KeyspaceId keyspace,
   std::string value;
   base::Writer writer(value);
   const bool swapped = state.swapped_at != 0;
-  writer.u8(swapped ? kFormatVersionSwapped : kFormatVersion);
+  writer.u8(swapped ? kFormatVersionSwapped : kKeyspaceFormat);
   writer.u32(state.generation);
   writer.u32(state.collected);
   if (swapped) {

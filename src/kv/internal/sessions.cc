@@ -12,7 +12,7 @@
 namespace ostraka::kv {
 namespace {
 
-constexpr std::uint8_t kFormatVersion = 1;
+constexpr std::uint8_t kSessionFormat = 1;
 // Records are deleted by ranges of at least this many.
 constexpr std::size_t kForgetBatch = 64;
 
@@ -30,7 +30,7 @@ base::Result<RecordHeader> read_header(base::Reader& in) {
   if (!in.ok()) {
     return base::fail(base::ErrorCode::corruption, "session record");
   }
-  if (version != kFormatVersion) {
+  if (version != kSessionFormat) {
     return base::fail(base::ErrorCode::format_unknown, "session record");
   }
   return header;
@@ -180,7 +180,7 @@ void Sessions::close_record(model::SessionId id, SessionHead& head, std::uint64_
       std::min(next_expiry_ms_, saturating_add(head.active_ms, state_.limits.expiry_ms));
   key_.clear();
   base::Writer header(key_);
-  header.u8(kFormatVersion);
+  header.u8(kSessionFormat);
   header.i64(head.active_ms);
   header.u64(head.floor);
   header.u32(record_replies_);

@@ -10,9 +10,9 @@
 namespace ostraka::node {
 namespace {
 
-constexpr base::Duration kLook = base::Duration::milliseconds(500);
+constexpr base::Duration kLookAtFrozen = base::Duration::milliseconds(500);
 // A merge that is under way takes some hundredths of a second.
-constexpr base::Duration kPatience = base::Duration::milliseconds(1500);
+constexpr base::Duration kFrozenMax = base::Duration::milliseconds(1500);
 
 // Who ends where the frozen shard begins, or has its keys by now.
 const model::ShardRecord* neighbour_of(model::ShardId shard, const model::ShardBounds& bounds,
@@ -44,7 +44,7 @@ void FrozenShards::stop() {
 
 void FrozenShards::look() {
   const base::Instant now = parts_.executor.now();
-  timer_->arm(now + kLook);
+  timer_->arm(now + kLookAtFrozen);
   std::map<model::ShardId, base::Instant> since;
   for (const model::ShardId shard : parts_.store.shards()) {
     replica::Replica& replica = *parts_.store.find(shard);
@@ -56,7 +56,7 @@ void FrozenShards::look() {
     since[shard] = before == since_.end() ? now : before->second;
     if (planted(base::PlantedBug::node_thaws_unasked)) {
       thaw(shard, *freeze);
-    } else if (now - since[shard] >= kPatience) {
+    } else if (now - since[shard] >= kFrozenMax) {
       ask(shard, *freeze, *replica.state_machine().bounds());
     }
   }

@@ -13,7 +13,7 @@ namespace ostraka::node {
 
 namespace {
 
-const base::Duration kPatience = base::Duration::seconds(2);
+const base::Duration kGreetingPatience = base::Duration::seconds(2);
 const base::Duration kGreetLimit = base::Duration::seconds(2);
 constexpr std::uint64_t kRoundsForOthers = 2;
 
@@ -47,9 +47,9 @@ void Greeting::look(const replica::Replica& replica, bool moved) {
     leaderless_since_ = now;
     has_followed_ = true;
   }
-  if (now - greeted_at_ > kPatience) {
+  if (now - greeted_at_ > kGreetingPatience) {
     greeted_at_ = now;
-    greet(moved || now - leaderless_since_ > kPatience);
+    greet(moved || now - leaderless_since_ > kGreetingPatience);
   }
 }
 

@@ -22,7 +22,7 @@ constexpr base::Duration kRest = base::Duration::seconds(3600);
 // An order to merge is forgotten after this: the copies cannot be brought together.
 constexpr base::Duration kMergeLimit = base::Duration::seconds(600);
 // A target that is silent for longer ends the order.
-constexpr base::Duration kPatience = base::Duration::seconds(30);
+constexpr base::Duration kOrderPatience = base::Duration::seconds(30);
 constexpr base::Duration kChange = base::Duration::seconds(5);
 
 Json parse(const std::string& body) { return parse_flat(body); }
@@ -325,7 +325,7 @@ model::OrderRecord ShardOrders::judge(const model::OrderRecord& order, ShardPict
         fmt::format("'{}' gave its copy up meanwhile, to another node", name_of(order.from)));
   }
   if (target == nullptr || target->given_up || target->draining ||
-      now - watch.answered > kPatience) {
+      now - watch.answered > kOrderPatience) {
     return fail(
         fmt::format("'{}' {}", name_of(order.to),
                     target != nullptr && target->draining ? "is drained" : "does not answer"));

@@ -12,7 +12,7 @@ namespace ostraka::node {
 namespace {
 
 // A proposal that was lost with its leadership, or refused, is made again.
-const base::Duration kAskAgain = base::Duration::seconds(5);
+const base::Duration kAskForVersionsAgain = base::Duration::seconds(5);
 
 }  // namespace
 
@@ -52,7 +52,7 @@ void VersionRaise::tick(replica::Replica& replica) {
   }
   const base::Instant now = parts_.executor.now();
   if (now >= due_ && replica.raise_cluster_version(next).has_value()) {
-    due_ = now + kAskAgain;
+    due_ = now + kAskForVersionsAgain;
   }
 }
 

@@ -24,7 +24,7 @@ std::uint64_t number_of_offer(base::Instant now) {
 std::size_t majority(std::size_t voters) { return voters / 2 + 1; }
 
 // Somebody did not agree, or was not heard: asked again after this, then after twice as long.
-constexpr base::Duration kAskAgain = base::Duration::milliseconds(200);
+constexpr base::Duration kAskToSleepAgain = base::Duration::milliseconds(200);
 
 }  // namespace
 
@@ -109,7 +109,7 @@ bool Replica::Impl::find_company(const protocol::ProtocolStatus& now) {
 void Replica::Impl::offer_sleep(const protocol::ProtocolStatus& status, base::Instant now) {
   sleep_.offer = number_of_offer(now);
   sleep_.in_use = false;
-  sleep_.patience = std::max(sleep_.patience * 2, kAskAgain);
+  sleep_.patience = std::max(sleep_.patience * 2, kAskToSleepAgain);
   fall_asleep(now);
   if (sleep_.timer == nullptr) {
     sleep_.timer = parts_.executor.make_timer([this] { wake({}); });

@@ -7,7 +7,7 @@ namespace ostraka::replica {
 namespace {
 
 // A question that was not answered is asked again after this.
-constexpr base::Duration kAskAgain = base::Duration::milliseconds(50);
+constexpr base::Duration kAskForProofAgain = base::Duration::milliseconds(50);
 
 }  // namespace
 
@@ -28,7 +28,7 @@ void StaleReads::read(Read& read) {
   const bool first = waiting_.empty();
   waiting_.push_back(&read);
   if (first) {
-    timer_->arm(now + kAskAgain);
+    timer_->arm(now + kAskForProofAgain);
   }
   if (!asked_.has_value()) {
     ask();
@@ -132,7 +132,7 @@ void StaleReads::on_timer() {
   if (!confirmed_.has_value()) {
     ask();
   }
-  timer_->arm(now + kAskAgain);
+  timer_->arm(now + kAskForProofAgain);
 }
 
 }  // namespace ostraka::replica

@@ -13,7 +13,7 @@ namespace {
 // Above every cookie of a replica. The next copy counts from 1 again.
 constexpr std::uint64_t kLastCookie = std::numeric_limits<std::uint64_t>::max();
 // An engine that takes no writes is asked again after this.
-constexpr base::Duration kAskAgain = base::Duration::seconds(1);
+constexpr base::Duration kDeleteAgain = base::Duration::seconds(1);
 
 }  // namespace
 
@@ -55,7 +55,7 @@ void Deletions::erase_state(Running& running) {
   const bool ready =
       !context_.is_installing(running.shard) && is_known(state) && state.erase().has_value();
   if (!ready) {
-    timer_->arm(environment.executor.now() + kAskAgain);
+    timer_->arm(environment.executor.now() + kDeleteAgain);
     return;
   }
   running.erasing = true;
@@ -85,7 +85,7 @@ void Deletions::on_erased(model::ShardId shard, const base::Status& flushed) {
   }
   // The engine may have been opened anew, without the removal.
   running_.at(shard)->erasing = false;
-  timer_->arm(context_.environment().executor.now() + kAskAgain);
+  timer_->arm(context_.environment().executor.now() + kDeleteAgain);
 }
 
 void Deletions::Running::on_durable(std::uint64_t cookie) {

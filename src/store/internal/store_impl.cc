@@ -16,7 +16,7 @@ namespace {
 constexpr base::Duration kBornAgain = base::Duration::milliseconds(20);
 // A neighbour that is to be absorbed has so long to catch up.
 constexpr base::Duration kNeighbourPatience = base::Duration::seconds(10);
-constexpr base::Duration kAskAgain = base::Duration::seconds(2);
+constexpr base::Duration kAskForSnapshotAgain = base::Duration::seconds(2);
 // Several merges are one checkpoint.
 constexpr base::Duration kMergesTogether = base::Duration::seconds(1);
 
@@ -140,7 +140,7 @@ base::Status Store::Impl::prepare_absorb(model::ShardId shard, model::ShardId ri
   const base::Instant now = environment_.executor.now();
   Waiting& waiting = waiting_.try_emplace(shard, Waiting{.since = now}).first->second;
   replica::Replica& own = *find(shard);
-  if (now - waiting.since >= kNeighbourPatience && now - waiting.asked_at >= kAskAgain &&
+  if (now - waiting.since >= kNeighbourPatience && now - waiting.asked_at >= kAskForSnapshotAgain &&
       !own.leader().is_none() && !own.leads()) {
     waiting.asked_at = now;
     ask_for_snapshot(*this, shard, own.applied().next());

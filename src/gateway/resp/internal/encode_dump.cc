@@ -101,7 +101,7 @@ bool read_number(base::ByteView word, std::int64_t max, std::string_view refusal
   return options.error.empty();
 }
 
-RestoreOptions read_options(Arguments words) {
+RestoreOptions read_restore_options(Arguments words) {
   constexpr std::int64_t kFrequencyMax = 255;
   constexpr std::int64_t kIdleMax = std::int64_t{1} << 62;
   RestoreOptions options;
@@ -189,7 +189,7 @@ bool encode_dump(const EncodeContext& context, Arguments words, Plan& plan) {
 }
 
 bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
-  const RestoreOptions options = read_options(words.subspan(4));
+  const RestoreOptions options = read_restore_options(words.subspan(4));
   if (!options.error.empty()) {
     return plan.fail(options.error);
   }
@@ -249,7 +249,7 @@ bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
 }
 
 bool restore_has_joined_steps(Arguments words, bool in_transaction) {
-  return in_transaction && !read_options(words.subspan(4)).replaces;
+  return in_transaction && !read_restore_options(words.subspan(4)).replaces;
 }
 
 bool render_dumped(ResultReader& results, codec::RespWriter& reply) {

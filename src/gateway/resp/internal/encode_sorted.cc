@@ -157,7 +157,7 @@ struct RangeOptions {
 };
 
 // ZRANGE and ZRANGESTORE say what kind of range it is; the others have it in their names.
-bool read_options(CommandId command, Arguments words, RangeOptions& options, Plan& plan) {
+bool read_range_options(CommandId command, Arguments words, RangeOptions& options, Plan& plan) {
   const bool stores = command == CommandId::zrangestore;
   const bool chooses = stores || command == CommandId::zrange;
   for (std::size_t i = 0; i < words.size(); ++i) {
@@ -242,7 +242,7 @@ bool encode_zrange(const EncodeContext& context, Arguments words, Plan& plan) {
   const bool stores = context.command == CommandId::zrangestore;
   const std::size_t key = stores ? 2 : 1;
   RangeOptions options{.flags = codec::kElementNames | range_of(context.command)};
-  if (!read_options(context.command, words.subspan(key + 3), options, plan)) {
+  if (!read_range_options(context.command, words.subspan(key + 3), options, plan)) {
     return false;
   }
   Operation range{.code = stores ? OpCode::sorted_range_store : OpCode::sorted_range,

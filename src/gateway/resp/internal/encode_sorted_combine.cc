@@ -63,8 +63,8 @@ bool read_weights(Arguments words, Combine& combine, Plan& plan) {
   return true;
 }
 
-bool read_options(CommandId command, Arguments words, std::size_t keys, Combine& combine,
-                  Plan& plan) {
+bool read_combine_options(CommandId command, Arguments words, std::size_t keys, Combine& combine,
+                          Plan& plan) {
   const bool counts = (combine.flags & codec::kCombineCount) != 0;
   const bool has_weights = !counts && (combine.flags & codec::kCombineDifference) == 0;
   std::size_t i = 0;
@@ -115,7 +115,7 @@ bool encode_zcombine(const EncodeContext& context, Arguments words, Plan& plan) 
   }
   const auto keys = static_cast<std::size_t>(*number);
   Combine combine{.flags = combination_of(context.command)};
-  if (!read_options(context.command, words.subspan(first + keys), keys, combine, plan)) {
+  if (!read_combine_options(context.command, words.subspan(first + keys), keys, combine, plan)) {
     return false;
   }
   const std::string list =

@@ -85,8 +85,8 @@ bool see_set_option(base::ByteView word, SeenOptions& seen) {
 }
 
 // `is_set`: SET's options, else GETEX's.
-bool read_options(const EncodeContext& context, Arguments words, bool is_set, SetOptions& options,
-                  Plan& plan) {
+bool read_set_options(const EncodeContext& context, Arguments words, bool is_set,
+                      SetOptions& options, Plan& plan) {
   SeenOptions seen;
   for (std::size_t i = 0; i < words.size(); ++i) {
     const ExpiryWord* expiry = find_expiry_word(words[i]);
@@ -138,7 +138,7 @@ bool encode_get(const EncodeContext& context, Arguments words, Plan& plan) {
 
 bool encode_set(const EncodeContext& context, Arguments words, Plan& plan) {
   SetOptions options;
-  if (!read_options(context, words.subspan(3), true, options, plan)) {
+  if (!read_set_options(context, words.subspan(3), true, options, plan)) {
     return false;
   }
   plan.add({.code = options.base == TimeBase::relative ? OpCode::set_for : OpCode::set,
@@ -191,7 +191,7 @@ bool encode_getdel(const EncodeContext& context, Arguments words, Plan& plan) {
 
 bool encode_getex(const EncodeContext& context, Arguments words, Plan& plan) {
   SetOptions options;
-  if (!read_options(context, words.subspan(2), false, options, plan)) {
+  if (!read_set_options(context, words.subspan(2), false, options, plan)) {
     if (plan.error() == text::kSyntax) {
       return false;
     }

@@ -15,11 +15,6 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 // Bits of the encoded options, behind the order.
 constexpr unsigned kOrderBits = 3;
 constexpr unsigned kAny = 4;
@@ -40,7 +35,7 @@ bool add_found(const GeoSearch& search, const ResultValue& range, ResultReader& 
   ResultValue name;
   ResultValue score;
   for (std::int64_t i = 0; i + 1 < range.integer; i += 2) {
-    if (!next(results, name) || name.kind != ValueKind::bytes || !next(results, score) ||
+    if (!results.take(name) || name.kind != ValueKind::bytes || !results.take(score) ||
         score.kind != ValueKind::bytes || score.bytes.size() != codec::kScoreBytes) {
       return false;
     }
@@ -105,7 +100,7 @@ std::optional<std::vector<GeoFound>> find_places(const GeoSearch& search, std::u
   ResultValue range;
   std::uint64_t looked_at = 0;
   for (std::uint32_t i = 0; i < operations; ++i) {
-    if (!next(results, range)) {
+    if (!results.take(range)) {
       return std::nullopt;
     }
     if (range.kind == ValueKind::failure) {

@@ -23,11 +23,6 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 class ScriptedExecJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments /*words*/) override {
@@ -54,7 +49,7 @@ class ScriptedExecJob final : public Job {
     }
     for (const std::string& digest : unseen_) {
       ResultValue script;
-      if (next(reader, script) && script.kind == ValueKind::bytes) {
+      if (reader.take(script) && script.kind == ValueKind::bytes) {
         context.server.scripts.put(digest, script.bytes);
       }
     }
@@ -130,7 +125,7 @@ class ScriptedExecJob final : public Job {
 
   JobNext finish(JobContext& context, ResultReader& results) {
     ResultValue value;
-    const bool has_value = next(results, value);
+    const bool has_value = results.take(value);
     if (has_value && value.kind == ValueKind::failure) {
       return undo(context, failure_reply(static_cast<codec::Failure>(value.integer)));
     }

@@ -21,11 +21,6 @@ using codec::ValueKind;
 
 constexpr std::int64_t kLibrariesPerCall = 16;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 class LibrariesJob : public Job {
  public:
   JobNext start(JobContext& context, Arguments words) final {
@@ -47,7 +42,7 @@ class LibrariesJob : public Job {
     if (!writing_) {
       return read_page(context, reader);
     }
-    if (next(reader, value) && value.kind != ValueKind::aborted) {
+    if (reader.take(value) && value.kind != ValueKind::aborted) {
       answer(context.reply);
       return JobNext::done;
     }
@@ -99,8 +94,8 @@ class LibrariesJob : public Job {
     ResultValue page;
     ResultValue continuation;
     ResultValue rows;
-    bool fits = next(results, version) && next(results, page) && next(results, continuation) &&
-                next(results, rows) && rows.kind == ValueKind::array;
+    bool fits = results.take(version) && results.take(page) && results.take(continuation) &&
+                results.take(rows) && rows.kind == ValueKind::array;
     if (fits && stored_.empty()) {
       version_ = version.integer;
     }
@@ -108,7 +103,7 @@ class LibrariesJob : public Job {
     for (std::int64_t i = 0; fits && i < rows.integer; i += 2) {
       ResultValue key;
       ResultValue value;
-      fits = next(results, key) && next(results, value);
+      fits = results.take(key) && results.take(value);
       auto library = fits ? decode_library(value.bytes) : std::nullopt;
       fits = library.has_value();
       if (fits) {

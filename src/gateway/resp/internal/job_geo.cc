@@ -22,11 +22,6 @@ using codec::ValueKind;
 
 constexpr std::uint32_t kSortedSet = codec::flags_for(codec::DataType::sorted_set);
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 class GeoSearchJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments words) override {
@@ -97,7 +92,7 @@ class GeoSearchJob final : public Job {
                    std::optional<codec::Failure>& failure) const {
     ResultValue present;
     ResultValue scores;
-    if (!next(results, present) || present.kind != ValueKind::integer || !next(results, scores)) {
+    if (!results.take(present) || present.kind != ValueKind::integer || !results.take(scores)) {
       return false;
     }
     source.is_present = present.integer != 0;
@@ -107,7 +102,7 @@ class GeoSearchJob final : public Job {
     }
     ResultValue score;
     for (const base::ByteView center : centers_) {
-      if (!next(results, score)) {
+      if (!results.take(score)) {
         return false;
       }
       auto& known = source.scores[std::string(center)];
@@ -195,7 +190,7 @@ class GeoSearchJob final : public Job {
 
 void answer_stored(base::ByteView results, std::size_t stored, codec::RespWriter& reply) {
   ResultReader reader(results);
-  for (ResultValue value; next(reader, value);) {
+  for (ResultValue value; reader.take(value);) {
     if (value.kind == ValueKind::failure) {
       reply.error(failure_reply(static_cast<codec::Failure>(value.integer)));
       return;

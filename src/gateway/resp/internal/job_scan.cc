@@ -51,11 +51,6 @@ std::string anchor_key(std::uint32_t number) {
   return key;
 }
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 class ScanJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments words) override {
@@ -148,7 +143,7 @@ class ScanJob final : public Job {
 
   JobNext resolve(JobContext& context, ResultReader& results) {
     ResultValue anchor;
-    if (!next(results, anchor)) {
+    if (!results.take(anchor)) {
       return fail(context, text::kBadResults);
     }
     if (anchor.kind != ValueKind::bytes) {
@@ -187,13 +182,13 @@ class ScanJob final : public Job {
     ResultValue page;
     ResultValue continuation;
     ResultValue keys;
-    bool fits = next(results, page) && page.kind == ValueKind::array && page.integer == 2 &&
-                next(results, continuation) && next(results, keys) && keys.kind == ValueKind::array;
+    bool fits = results.take(page) && page.kind == ValueKind::array && page.integer == 2 &&
+                results.take(continuation) && results.take(keys) && keys.kind == ValueKind::array;
     std::string last = from_;
     std::string position;
     for (std::int64_t i = 0; fits && i < keys.integer; ++i) {
       ResultValue key;
-      fits = next(results, key) && key.kind == ValueKind::bytes;
+      fits = results.take(key) && key.kind == ValueKind::bytes;
       position.clear();
       codec::append_position(position, database_.partition, key.bytes);
       fits = fits && position >= last;
@@ -282,7 +277,7 @@ class ScanJob final : public Job {
 
   JobNext stored(JobContext& context, ResultReader& results) {
     ResultValue before;
-    if (!next(results, before) || before.kind == ValueKind::failure) {
+    if (!results.take(before) || before.kind == ValueKind::failure) {
       return fail(context, text::kBadResults);
     }
     if (before.kind == ValueKind::bytes && before.bytes != anchor_) {

@@ -23,11 +23,6 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 JobNext answer_error(JobContext& context, std::string_view error) {
   context.reply.error(error);
   return JobNext::done;
@@ -65,7 +60,7 @@ class EvalshaJob final : public Job {
  private:
   JobNext run(JobContext& context, ResultReader& results) {
     ResultValue script;
-    if (!next(results, script)) {
+    if (!results.take(script)) {
       return answer_error(context, text::kBadResults);
     }
     if (script.kind == ValueKind::bytes) {
@@ -121,12 +116,12 @@ class ScriptLoadJob final : public Job {
   JobNext resume(JobContext& context, base::ByteView results) override {
     ResultReader reader(results);
     ResultValue present;
-    if (!next(reader, present)) {
+    if (!reader.take(present)) {
       return answer_error(context, text::kBadResults);
     }
     if (!storing_ && present.integer == 0) {
       ResultValue count;
-      if (!next(reader, count) || count.kind != ValueKind::integer) {
+      if (!reader.take(count) || count.kind != ValueKind::integer) {
         return answer_error(context, text::kBadResults);
       }
       if (count.integer >= kLoadedScriptsMax) {
@@ -169,7 +164,7 @@ class ScriptExistsJob final : public Job {
     context.reply.array(is_known_.size());
     for (const bool known : is_known_) {
       ResultValue loaded;
-      const bool fits = next(reader, loaded);
+      const bool fits = reader.take(loaded);
       context.reply.integer(known || (fits && loaded.integer != 0) ? 1 : 0);
     }
     return JobNext::done;

@@ -23,11 +23,6 @@ constexpr std::int64_t kKeysPerCall = 1000;
 // A millisecond or two: nobody else notices.
 constexpr std::int64_t kCountedPerCall = 2000;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 // What both have in common: the keyspace, or one slot of it, in steps.
 class WalkJob : public Job {
  protected:
@@ -110,12 +105,12 @@ class KeysJob : public WalkJob {
     ResultValue page;
     ResultValue continuation;
     ResultValue keys;
-    bool fits = next(reader, page) && page.kind == ValueKind::array && page.integer == 2 &&
-                next(reader, continuation) && next(reader, keys) && keys.kind == ValueKind::array;
+    bool fits = reader.take(page) && page.kind == ValueKind::array && page.integer == 2 &&
+                reader.take(continuation) && reader.take(keys) && keys.kind == ValueKind::array;
     codec::RespWriter listed(listed_, context.reply.protocol());
     for (std::int64_t i = 0; fits && i < keys.integer; ++i) {
       ResultValue key;
-      fits = next(reader, key) && key.kind == ValueKind::bytes;
+      fits = reader.take(key) && key.kind == ValueKind::bytes;
       listed.bulk(key.bytes);
       ++count_;
     }
@@ -182,10 +177,10 @@ class DbsizeJob : public WalkJob {
     ResultReader reader(results);
     ResultValue value;
     ResultValue continuation;
-    bool fits = next(reader, value);
+    bool fits = reader.take(value);
     if (fits && value.kind == ValueKind::array) {
-      fits = value.integer == 2 && next(reader, continuation) &&
-             continuation.kind == ValueKind::bytes && next(reader, value);
+      fits = value.integer == 2 && reader.take(continuation) &&
+             continuation.kind == ValueKind::bytes && reader.take(value);
     }
     if (!fits || value.kind != ValueKind::integer) {
       context.reply.error(text::kBadResults);

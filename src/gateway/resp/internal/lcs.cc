@@ -57,7 +57,7 @@ bool decode(base::ByteView encoded, Wanted& wanted) {
   return in.finished();
 }
 
-void read_options(Arguments words, Wanted& wanted) {
+void read_lcs_options(Arguments words, Wanted& wanted) {
   for (std::size_t i = 0; i < words.size(); ++i) {
     if (equals_ignoring_case(words[i], "idx")) {
       wanted.matches = true;
@@ -181,7 +181,7 @@ void write_matches(const Wanted& wanted, std::vector<Match> matches, std::uint32
 
 bool encode_lcs(const EncodeContext& context, Arguments words, Plan& plan) {
   Wanted wanted{.table_bytes_max = context.value_bytes_max};
-  read_options(words.subspan(3), wanted);
+  read_lcs_options(words.subspan(3), wanted);
   plan.add_note(context.keyspace, words[1], Note::common_text, encode(wanted));
   for (const base::ByteView key : words.subspan(1, 2)) {
     plan.add({.code = OpCode::get, .keyspace = context.keyspace, .key = key});

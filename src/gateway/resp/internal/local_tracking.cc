@@ -44,7 +44,7 @@ std::string read_redirect(const ServerContext& server, base::ByteView word, Trac
 }
 
 // Empty when the words are fine, else the error; here and below.
-std::string read_options(const ServerContext& server, Arguments options, Wanted& wanted) {
+std::string read_tracking_options(const ServerContext& server, Arguments options, Wanted& wanted) {
   for (std::size_t i = 0; i < options.size(); ++i) {
     const bool has_value = i + 1 < options.size();
     if (equals_ignoring_case(options[i], "redirect") && has_value) {
@@ -158,7 +158,7 @@ void end_tracking(LocalContext& context) {
 
 void answer_client_tracking(LocalContext& context, Arguments words, RespWriter& reply) {
   Wanted wanted;
-  std::string error = read_options(context.server, words.subspan(3), wanted);
+  std::string error = read_tracking_options(context.server, words.subspan(3), wanted);
   const bool begins = equals_ignoring_case(words[2], "on");
   if (error.empty() && begins) {
     error = refusal_of(wanted, context.client.tracking.get());

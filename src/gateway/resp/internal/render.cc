@@ -20,11 +20,6 @@ constexpr std::size_t kEmbeddedStringMax = 44;
 constexpr std::int64_t kSharedIntegers = 10'000;
 constexpr std::int64_t kSharedReferences = std::numeric_limits<std::int32_t>::max();
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 void write_failure(const ResultValue& value, RespWriter& reply) {
   const auto failure = static_cast<codec::Failure>(value.integer);
   reply.error(failure == codec::Failure::refused ? value.bytes : failure_reply(failure));
@@ -61,7 +56,7 @@ bool write_value(const ResultValue& value, ResultReader& results, RespWriter& re
   for (std::int64_t i = 0; i < children; ++i) {
     // Children of operations are leaves; keys of a scan are rendered elsewhere.
     ResultValue child;
-    if (!next(results, child) || child.kind == ValueKind::array ||
+    if (!results.take(child) || child.kind == ValueKind::array ||
         !write_value(child, results, reply)) {
       return false;
     }
@@ -73,7 +68,7 @@ bool write_sum(std::uint32_t operations, ResultReader& results, RespWriter& repl
   std::int64_t sum = 0;
   ResultValue value;
   for (std::uint32_t i = 0; i < operations; ++i) {
-    if (!next(results, value) || value.kind != ValueKind::integer) {
+    if (!results.take(value) || value.kind != ValueKind::integer) {
       return false;
     }
     sum += value.integer;
@@ -87,7 +82,7 @@ bool write_list(std::uint32_t operations, ResultReader& results, RespWriter& rep
   reply.array(operations);
   ResultValue value;
   for (std::uint32_t i = 0; i < operations; ++i) {
-    if (!next(results, value)) {
+    if (!results.take(value)) {
       return false;
     }
     if (is_wrong_type(value)) {
@@ -104,7 +99,7 @@ bool write_all_ok(std::uint32_t operations, ResultReader& results, RespWriter& r
   ResultValue failed;
   ResultValue value;
   for (std::uint32_t i = 0; i < operations; ++i) {
-    if (!next(results, value)) {
+    if (!results.take(value)) {
       return false;
     }
     if (value.kind == ValueKind::failure && failed.kind != ValueKind::failure) {
@@ -123,7 +118,7 @@ bool write_all_if_absent(std::uint32_t operations, ResultReader& results, RespWr
   ResultValue value;
   bool held = true;
   for (std::uint32_t i = 0; i < operations; ++i) {
-    if (!next(results, value)) {
+    if (!results.take(value)) {
       return false;
     }
     if (value.kind == ValueKind::integer) {
@@ -198,11 +193,11 @@ bool write_of_presence(Render render, const ResultValue& value, RespWriter& repl
 bool write_time(Render render, ResultReader& results, RespWriter& reply) {
   ResultValue deadline;
   ResultValue now;
-  if (!next(results, deadline) || deadline.kind != ValueKind::integer) {
+  if (!results.take(deadline) || deadline.kind != ValueKind::integer) {
     return false;
   }
   const bool relative = render == Render::time_left_s || render == Render::time_left_ms;
-  if (relative && (!next(results, now) || now.kind != ValueKind::integer)) {
+  if (relative && (!results.take(now) || now.kind != ValueKind::integer)) {
     return false;
   }
   std::int64_t ms = deadline.integer;
@@ -219,8 +214,8 @@ bool write_keys(ResultReader& results, RespWriter& reply) {
   ResultValue page;
   ResultValue continuation;
   ResultValue keys;
-  if (!next(results, page) || page.kind != ValueKind::array || page.integer != 2 ||
-      !next(results, continuation) || !next(results, keys) || keys.kind != ValueKind::array) {
+  if (!results.take(page) || page.kind != ValueKind::array || page.integer != 2 ||
+      !results.take(continuation) || !results.take(keys) || keys.kind != ValueKind::array) {
     return false;
   }
   std::string scratch;
@@ -239,7 +234,7 @@ bool write_keys(ResultReader& results, RespWriter& reply) {
 // A count, or [next key, count] when it did not reach the end.
 bool write_total(ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::integer) {
@@ -248,7 +243,7 @@ bool write_total(ResultReader& results, RespWriter& reply) {
   }
   ResultValue part;
   for (std::int64_t i = 0; value.kind == ValueKind::array && i < value.integer; ++i) {
-    if (!next(results, part)) {
+    if (!results.take(part)) {
       return false;
     }
   }
@@ -261,7 +256,7 @@ bool write_total(ResultReader& results, RespWriter& reply) {
 bool write_encoding(std::uint32_t operations, ResultReader& results, RespWriter& reply) {
   ResultValue encoding;
   ResultValue value;
-  if ((operations > 1 && !next(results, encoding)) || !next(results, value)) {
+  if ((operations > 1 && !results.take(encoding)) || !results.take(value)) {
     return false;
   }
   if (encoding.kind == ValueKind::bytes) {
@@ -274,7 +269,7 @@ bool write_encoding(std::uint32_t operations, ResultReader& results, RespWriter&
 // What a leader has written for the client.
 bool write_reply(ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::failure) {
@@ -299,7 +294,7 @@ bool skip(std::uint32_t operations, ResultReader& results) {
 
 bool write_one(Render render, ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (render == Render::refcount && is_wrong_type(value)) {

@@ -13,14 +13,9 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 bool write_cardinality(ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::failure) {
@@ -32,7 +27,7 @@ bool write_cardinality(ResultReader& results, RespWriter& reply) {
     return false;
   }
   for (std::int64_t& count : counts) {
-    if (!next(results, value) || value.kind != ValueKind::integer) {
+    if (!results.take(value) || value.kind != ValueKind::integer) {
       return false;
     }
     count = value.integer;
@@ -43,7 +38,7 @@ bool write_cardinality(ResultReader& results, RespWriter& reply) {
 
 bool write_noted(std::uint32_t operations, ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::failure) {

@@ -14,11 +14,6 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 std::string_view name_of(DataType type) {
   switch (type) {
     case DataType::string:
@@ -41,7 +36,7 @@ std::string_view name_of(DataType type) {
 bool write_items(std::int64_t count, ResultReader& results, RespWriter& reply) {
   ResultValue item;
   for (std::int64_t i = 0; i < count; ++i) {
-    if (!next(results, item) || item.kind != ValueKind::bytes) {
+    if (!results.take(item) || item.kind != ValueKind::bytes) {
       return false;
     }
     reply.bulk(item.bytes);
@@ -73,7 +68,7 @@ void write_page_begin(std::uint64_t cursor, std::int64_t count, RespWriter& repl
 bool write_page(ResultReader& results, RespWriter& reply) {
   ResultValue cursor;
   ResultValue items;
-  if (!next(results, cursor) || cursor.kind != ValueKind::integer || !next(results, items) ||
+  if (!results.take(cursor) || cursor.kind != ValueKind::integer || !results.take(items) ||
       items.kind != ValueKind::array) {
     return false;
   }
@@ -95,8 +90,8 @@ bool write_popped_one(const ResultValue& value, ResultReader& results, RespWrite
   ResultValue key;
   ResultValue items;
   ResultValue item;
-  if (value.kind != ValueKind::array || !next(results, key) || !next(results, items) ||
-      items.integer != 1 || !next(results, item)) {
+  if (value.kind != ValueKind::array || !results.take(key) || !results.take(items) ||
+      items.integer != 1 || !results.take(item)) {
     return false;
   }
   reply.array(2);
@@ -118,7 +113,7 @@ bool write_popped(const ResultValue& value, ResultReader& results, RespWriter& r
   ResultValue item;
   for (std::int64_t i = 0; i < value.integer; ++i) {
     const bool nests = i == 1 && value.integer == 2;
-    if (!next(results, item) || (item.kind == ValueKind::array && !nests) ||
+    if (!results.take(item) || (item.kind == ValueKind::array && !nests) ||
         !write_popped(item, results, reply)) {
       return false;
     }
@@ -141,7 +136,7 @@ bool write_of_list_set(Render render, const ResultValue& value, RespWriter& repl
 
 bool render_elements(Render render, ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::failure) {

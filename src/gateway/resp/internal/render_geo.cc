@@ -16,15 +16,10 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 // A score, or nil where there is no such member.
 bool next_place(ResultReader& results, std::optional<GeoPlace>& place) {
   ResultValue score;
-  if (!next(results, score)) {
+  if (!results.take(score)) {
     return false;
   }
   place.reset();
@@ -96,7 +91,7 @@ bool render_geo(Note note, base::ByteView details, std::uint32_t operations, Res
     return write_search(details, operations, results, reply);
   }
   ResultValue members;
-  if (!next(results, members)) {
+  if (!results.take(members)) {
     return false;
   }
   if (members.kind == ValueKind::failure) {

@@ -14,11 +14,6 @@ using codec::ResultReader;
 using codec::ResultValue;
 using codec::ValueKind;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 bool write_score(const ResultValue& value, RespWriter& reply) {
   if (value.kind == ValueKind::nil) {
     reply.null();
@@ -35,7 +30,7 @@ bool write_scores(std::int64_t count, ResultReader& results, RespWriter& reply) 
   reply.array(static_cast<std::size_t>(count));
   ResultValue value;
   for (std::int64_t i = 0; i < count; ++i) {
-    if (!next(results, value) || !write_score(value, reply)) {
+    if (!results.take(value) || !write_score(value, reply)) {
       return false;
     }
   }
@@ -48,7 +43,7 @@ bool write_members(std::int64_t items, bool nested, ResultReader& results, RespW
   ResultValue name;
   ResultValue score;
   for (std::int64_t i = 0; i < items / 2; ++i) {
-    if (!next(results, name) || name.kind != ValueKind::bytes || !next(results, score)) {
+    if (!results.take(name) || name.kind != ValueKind::bytes || !results.take(score)) {
       return false;
     }
     if (nested) {
@@ -66,7 +61,7 @@ bool write_members(std::int64_t items, bool nested, ResultReader& results, RespW
 bool write_page(ResultReader& results, RespWriter& reply) {
   ResultValue cursor;
   ResultValue items;
-  if (!next(results, cursor) || cursor.kind != ValueKind::integer || !next(results, items) ||
+  if (!results.take(cursor) || cursor.kind != ValueKind::integer || !results.take(items) ||
       items.kind != ValueKind::array) {
     return false;
   }
@@ -79,7 +74,7 @@ bool write_page(ResultReader& results, RespWriter& reply) {
 // The key, then its members.
 bool write_of_key(std::int64_t items, ResultReader& results, RespWriter& reply) {
   ResultValue key;
-  if (!next(results, key) || key.kind != ValueKind::bytes) {
+  if (!results.take(key) || key.kind != ValueKind::bytes) {
     return false;
   }
   reply.array(2);
@@ -91,7 +86,7 @@ bool write_one_of_key(std::int64_t items, ResultReader& results, RespWriter& rep
   ResultValue key;
   ResultValue name;
   ResultValue score;
-  if (items != 3 || !next(results, key) || !next(results, name) || !next(results, score)) {
+  if (items != 3 || !results.take(key) || !results.take(name) || !results.take(score)) {
     return false;
   }
   reply.array(3);
@@ -104,7 +99,7 @@ bool write_one_of_key(std::int64_t items, ResultReader& results, RespWriter& rep
 
 bool render_scores(Render render, ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::failure) {

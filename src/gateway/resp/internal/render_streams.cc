@@ -22,11 +22,6 @@ constexpr std::int64_t kEntriesPerPiece = 100;
 // Arrays in arrays: a consumer's pending entries in XINFO STREAM FULL.
 constexpr int kDepthMax = 8;
 
-bool next(ResultReader& results, ResultValue& value) {
-  const auto more = results.next(value);
-  return more.has_value() && *more;
-}
-
 // As C prints it.
 std::string printed(base::ByteView name) { return std::string(name.substr(0, name.find('\0'))); }
 
@@ -85,7 +80,7 @@ bool write_tree(const ResultValue& value, bool is_last, int depth, ResultReader&
   reply.array(static_cast<std::size_t>(value.integer));
   ResultValue child;
   for (std::int64_t i = 0; i < value.integer; ++i) {
-    if (depth == kDepthMax || !next(results, child) ||
+    if (depth == kDepthMax || !results.take(child) ||
         !write_tree(child, i + 1 == value.integer, depth + 1, results, reply)) {
       return false;
     }
@@ -96,7 +91,7 @@ bool write_tree(const ResultValue& value, bool is_last, int depth, ResultReader&
 // The next value, which may be a whole tree.
 bool write_next(ResultReader& results, RespWriter& reply) {
   ResultValue value;
-  return next(results, value) && write_tree(value, false, 0, results, reply);
+  return results.take(value) && write_tree(value, false, 0, results, reply);
 }
 
 bool write_read(const ResultValue& value, ResultReader& results, RespWriter& reply) {
@@ -133,7 +128,7 @@ bool write_table(const ResultValue& rows, std::span<const std::string_view> name
   ResultValue row;
   for (std::int64_t i = 0; i < rows.integer; ++i) {
     reply.map(names.size());
-    if (!next(results, row) || row.kind != ValueKind::array ||
+    if (!results.take(row) || row.kind != ValueKind::array ||
         static_cast<std::size_t>(row.integer) != names.size() ||
         !write_named(names, results, reply)) {
       return false;
@@ -150,14 +145,14 @@ bool write_full_groups(ResultReader& results, RespWriter& reply) {
   ResultValue groups;
   ResultValue group;
   ResultValue consumers;
-  if (!next(results, groups) || groups.kind != ValueKind::array) {
+  if (!results.take(groups) || groups.kind != ValueKind::array) {
     return false;
   }
   reply.array(static_cast<std::size_t>(groups.integer));
   for (std::int64_t i = 0; i < groups.integer; ++i) {
     reply.map(std::size(kNames) + 1);
-    if (!next(results, group) || !write_named(kNames, results, reply) ||
-        !next(results, consumers) || consumers.kind != ValueKind::array) {
+    if (!results.take(group) || !write_named(kNames, results, reply) || !results.take(consumers) ||
+        consumers.kind != ValueKind::array) {
       return false;
     }
     reply.bulk("consumers");
@@ -175,7 +170,7 @@ bool write_info(const ResultValue& info, ResultReader& results, RespWriter& repl
   constexpr std::string_view kRest[] = {"groups", "first-entry", "last-entry"};
   constexpr std::int64_t kFullValues = 7;
   ResultValue length;
-  if (!next(results, length) || length.kind != ValueKind::integer) {
+  if (!results.take(length) || length.kind != ValueKind::integer) {
     return false;
   }
   const bool is_full = info.integer == kFullValues;
@@ -208,7 +203,7 @@ bool render_streams(Render render, ResultReader& results, RespWriter& reply) {
       "name", "consumers", "pending", "last-delivered-id", "entries-read", "lag"};
   constexpr std::string_view kConsumer[] = {"name", "pending", "idle"};
   ResultValue value;
-  if (!next(results, value)) {
+  if (!results.take(value)) {
     return false;
   }
   if (value.kind == ValueKind::failure) {

@@ -9,7 +9,7 @@ namespace {
 using one_value::propose;
 using paxos::Cast;
 
-Setup make(const RunContext& context) {
+Setup make_basic_paxos(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   const Cast cast(parameters);
   Setup setup;
@@ -19,7 +19,7 @@ Setup make(const RunContext& context) {
   return setup;
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_basic_paxos(const RunContext& context, const Record& record, Judge& judge) {
   const Cast cast(context.parameters);
   one_value::check(context, record, judge, [&cast](std::int64_t) { return cast.majority(); });
 }
@@ -33,7 +33,7 @@ const std::vector<std::string_view> kForgetful{"crash a2 at 100ms", "restart a2 
                                                "drop p2.a1.prepare.1", "drop p2.a1.accept.1",
                                                "drop p1.a3.accept.1"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> basic_paxos_scenarios() {
   return {
       {.name = "one_proposer",
        .kind = ScenarioKind::normal,
@@ -132,9 +132,9 @@ const Declaration& basic_paxos() {
                      {"back_off_max", 1, 10'000, 200, "ms", "the longest random addition"},
                      {"memory", 0, 1, 0, "", "of the acceptors", {"stable", "volatile"}}},
       .properties = one_value::properties(),
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = basic_paxos_scenarios(),
+      .make = make_basic_paxos,
+      .check = check_basic_paxos};
   return kDeclaration;
 }
 

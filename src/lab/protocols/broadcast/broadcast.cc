@@ -26,7 +26,7 @@ Operation answer(std::string process, std::string to, std::string value) {
           .fields = {{"to", std::move(to)}, {"value", std::move(value)}}};
 }
 
-Setup make(const RunContext& context) {
+Setup make_broadcast(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   for (std::int64_t i = 1; i <= parameters["members"]; ++i) {
@@ -106,7 +106,7 @@ Account account_of(const Record& record, Judge& judge) {
   return account;
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_broadcast(const RunContext&, const Record& record, Judge& judge) {
   const Account account = account_of(record, judge);
   std::set<ProcessId> correct;  // never crashed
   for (std::uint32_t i = 1; i <= record.processes.size(); ++i) {
@@ -153,7 +153,7 @@ std::vector<Operation> talk() {
   return {answer("p2", "question", "answer"), say(0, "p1", "question")};
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> broadcast_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
            .title = "Three members broadcast as it comes: causal order at each of them"},
@@ -239,9 +239,9 @@ const Declaration& broadcast() {
                       "What a member that never crashed broadcasts, all such members deliver."},
                      {"agreement", PropertyKind::liveness,
                       "What one member that never crashed delivers, all such members deliver."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = broadcast_scenarios(),
+      .make = make_broadcast,
+      .check = check_broadcast};
   return kDeclaration;
 }
 

@@ -119,7 +119,7 @@ class General final : public Process {
   std::map<Path, std::string> heard_;
 };
 
-Setup make(const RunContext& context) {
+Setup make_byzantine_generals(const RunContext& context) {
   Setup setup;
   const Parameters& parameters = context.parameters;
   for (std::int64_t i = 1; i <= parameters["generals"]; ++i) {
@@ -133,7 +133,7 @@ Setup make(const RunContext& context) {
   return setup;
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_byzantine_generals(const RunContext& context, const Record& record, Judge& judge) {
   const auto orders = events_of(record, EventKind::input, "order");
   std::vector<const RecordEvent*> loyal;
   std::vector<EventId> ids;
@@ -172,7 +172,7 @@ Operation attack() {
   return {.at = base::Instant(), .process = "g1", .kind = "order", .fields = {{"value", kAttack}}};
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> byzantine_generals_scenarios() {
   return {
       {.name = "four_generals",
        .kind = ScenarioKind::famous_fix,
@@ -238,9 +238,9 @@ const Declaration& byzantine_generals() {
                      {"obedience", PropertyKind::safety,
                       "If the commander is loyal, all loyal lieutenants decide its order (IC2)."},
                      {"decision", PropertyKind::liveness, "Every loyal lieutenant decides."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = byzantine_generals_scenarios(),
+      .make = make_byzantine_generals,
+      .check = check_byzantine_generals};
   return kDeclaration;
 }
 

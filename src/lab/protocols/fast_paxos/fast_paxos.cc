@@ -25,7 +25,7 @@ base::Status validate(const Parameters& parameters) {
   return {};
 }
 
-Setup make(const RunContext& context) {
+Setup make_fast_paxos(const RunContext& context) {
   const Cast cast(context.parameters);
   Setup setup;
   add_processes<fast::Proposer>(setup, "p", "proposer", cast.proposers, context.parameters);
@@ -35,7 +35,7 @@ Setup make(const RunContext& context) {
   return setup;
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_fast_paxos(const RunContext& context, const Record& record, Judge& judge) {
   const Cast cast(context.parameters);
   one_value::check(context, record, judge,
                    [&cast](std::int64_t round) { return cast.quorum(round); });
@@ -163,7 +163,7 @@ std::vector<Scenario> quorum_scenarios() {
   };
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> fast_paxos_scenarios() {
   std::vector<Scenario> all = round_scenarios();
   for (const auto& more : {collision_scenarios(), quorum_scenarios()}) {
     all.insert(all.end(), more.begin(), more.end());
@@ -226,10 +226,10 @@ const Declaration& fast_paxos() {
                      {"patience", 5, 10'000, 150, "ms",
                       "a coordinator waits so long for a decision, a proposer twice as long"}},
       .properties = one_value::properties(),
-      .scenarios = scenarios(),
+      .scenarios = fast_paxos_scenarios(),
       .validate = validate,
-      .make = make,
-      .check = check};
+      .make = make_fast_paxos,
+      .check = check_fast_paxos};
   return kDeclaration;
 }
 

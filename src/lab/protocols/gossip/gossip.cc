@@ -16,7 +16,7 @@ namespace {
 
 using gossip_detail::Exchange;
 
-Setup make(const RunContext& context) {
+Setup make_gossip(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   for (std::int64_t i = 1; i <= parameters["nodes"]; ++i) {
@@ -39,7 +39,7 @@ bool is_founded(const Record& record, const RecordEvent& learning,
          informed.contains(message->from);
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_gossip(const RunContext&, const Record& record, Judge& judge) {
   std::set<ProcessId> informed;
   std::vector<EventId> learnings;
   for (const RecordEvent* event : outputs_of(record, "learns")) {
@@ -108,7 +108,7 @@ Plot convergence_plot(const RunContext& context, const Record& record) {
   return plot;
 }
 
-void plot(const RunContext& context, const Record& record, std::vector<Plot>& plots) {
+void plot_gossip(const RunContext& context, const Record& record, std::vector<Plot>& plots) {
   plots.push_back(convergence_plot(context, record));
   Plot bytes{.name = "bytes",
              .title = "Bytes that were sent, until everyone knew and after",
@@ -133,7 +133,7 @@ void plot(const RunContext& context, const Record& record, std::vector<Plot>& pl
 
 Operation update() { return {.at = base::Instant(), .process = "n1", .kind = "update"}; }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> gossip_scenarios() {
   return {
       {.name = "anti_entropy",
        .kind = ScenarioKind::normal,
@@ -233,10 +233,10 @@ const Declaration& gossip() {
                       "Who knows the update made it, or was told by one who knew."},
                      {"everyone", PropertyKind::liveness,
                       "Everyone who is up comes to know the update."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check,
-      .plot = plot};
+      .scenarios = gossip_scenarios(),
+      .make = make_gossip,
+      .check = check_gossip,
+      .plot = plot_gossip};
   return kDeclaration;
 }
 

@@ -18,7 +18,7 @@ using hash_ring_detail::Placement;
 
 constexpr double kSpreadMax = 1.3;  // as few keys as a run has stray by themselves
 
-Setup make(const RunContext& context) {
+Setup make_hash_ring(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   setup.processes.push_back({"admin", "administrator", [parameters](const Birth&) {
@@ -130,7 +130,7 @@ Holders check_holders(const Record& record, Judge& judge) {
   return holders;
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_hash_ring(const RunContext& context, const Record& record, Judge& judge) {
   const std::int64_t keys = context.parameters["keys"];
   const std::vector<Change> changes = changes_of(context, record);
   check_movement(record, changes, static_cast<double>(keys), judge);
@@ -217,7 +217,7 @@ Plot balance_plot() {
   return plot;
 }
 
-void plot(const RunContext&, const Record& record, std::vector<Plot>& plots) {
+void plot_hash_ring(const RunContext&, const Record& record, std::vector<Plot>& plots) {
   // The same in every run.
   static const std::array<Plot, 2> kCurves{movement_plot(), balance_plot()};
   Plot keys{.name = "keys",
@@ -248,7 +248,7 @@ Operation set_weight(std::int64_t ms, std::int64_t node, std::int64_t weight) {
           .fields = {{"node", node}, {"weight", weight}}};
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> hash_ring_scenarios() {
   return {
       {.name = "ring_enter",
        .kind = ScenarioKind::famous_fix,
@@ -326,10 +326,10 @@ const Declaration& hash_ring() {
                      {"balance", PropertyKind::safety,
                       "In the end no node has more than 1.3 times what its weight is due."},
                      {"settled", PropertyKind::liveness, "In the end every key is at a node."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check,
-      .plot = plot};
+      .scenarios = hash_ring_scenarios(),
+      .make = make_hash_ring,
+      .check = check_hash_ring,
+      .plot = plot_hash_ring};
   return kDeclaration;
 }
 

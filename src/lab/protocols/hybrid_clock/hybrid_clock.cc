@@ -116,7 +116,7 @@ std::int64_t ahead_ms(const Parameters& parameters, std::uint64_t i) {
   return i == 1 ? -parameters["behind_p2"] : i == 2 ? parameters["ahead_p3"] : 0;
 }
 
-Setup make(const RunContext& context) {
+Setup make_hybrid_clock(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   for (std::uint64_t i = 0; i < 3; ++i) {
@@ -178,7 +178,7 @@ std::set<EventId> not_stamped(const Record& record, const std::vector<const Reco
   return receptions;
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_hybrid_clock(const RunContext& context, const Record& record, Judge& judge) {
   const auto events = outputs_of(record, "stamp");
   const Causality causality(record, not_stamped(record, events));
   std::map<ProcessId, const RecordEvent*> last;
@@ -212,7 +212,7 @@ void check(const RunContext& context, const Record& record, Judge& judge) {
                    fmt::format("{} of {} messages were not taken", owed, record.messages.size()));
 }
 
-void plot(const RunContext&, const Record& record, std::vector<Plot>& plots) {
+void plot_hybrid_clock(const RunContext&, const Record& record, std::vector<Plot>& plots) {
   Plot plot{.name = "error",
             .title = "Physical part of the stamps against the true time",
             .x_label = "true time, ms",
@@ -246,7 +246,7 @@ std::vector<Operation> around_a_crash() {
   return {send(10, "p1", 2), event(30, "p2"), event(80, "p2"), send(90, "p2", 3)};
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> hybrid_clock_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
            .title = "Wall clocks 100 ms behind and 100 ms ahead: stamps in order, and near",
@@ -326,10 +326,10 @@ const Declaration& hybrid_clock() {
            {"nearness", PropertyKind::safety,
             "A process whose wall clock is within the bound stamps within it."},
            {"acceptance", PropertyKind::liveness, "Every message is taken and stamped."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check,
-      .plot = plot};
+      .scenarios = hybrid_clock_scenarios(),
+      .make = make_hybrid_clock,
+      .check = check_hybrid_clock,
+      .plot = plot_hybrid_clock};
   return kDeclaration;
 }
 

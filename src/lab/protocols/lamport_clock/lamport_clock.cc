@@ -88,7 +88,7 @@ std::vector<Operation> drawn(const RunContext& context, std::int64_t processes) 
   return all;
 }
 
-Setup make(const RunContext& context) {
+Setup make_lamport_clock(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   for (std::int64_t i = 1; i <= parameters["processes"]; ++i) {
@@ -118,7 +118,7 @@ std::string named(const Record& record, const RecordEvent& event) {
                      event.fields.integer("time"));
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_lamport_clock(const RunContext&, const Record& record, Judge& judge) {
   const Causality causality(record);
   const auto events = outputs_of(record, "event");
   for (std::size_t i = 0; i < events.size(); ++i) {
@@ -167,7 +167,7 @@ std::vector<Setting> example_with(std::vector<Setting> more) {
   return more;
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> lamport_clock_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
            .title = "Three processes, events and messages as they come: every stamp fits"},
@@ -224,9 +224,9 @@ const Declaration& lamport_clock() {
                       "Any two events are ordered by their stamps."},
                      {"stamping", PropertyKind::liveness,
                       "Every message is received and stamped."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = lamport_clock_scenarios(),
+      .make = make_lamport_clock,
+      .check = check_lamport_clock};
   return kDeclaration;
 }
 

@@ -25,7 +25,7 @@ Operation request(std::int64_t ms, const std::string& process, std::int64_t hold
   return made;
 }
 
-Setup make(const RunContext& context) {
+Setup make_lamport_mutex(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   const bool is_central = parameters.text("arbiter") == "server";
   Setup setup;
@@ -89,7 +89,7 @@ std::vector<Turn> turns_of(const Record& record) {
   return turns;
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_lamport_mutex(const RunContext&, const Record& record, Judge& judge) {
   check_exclusion(record, judge);
   const Causality causality(record);
   const std::vector<Turn> turns = turns_of(record);
@@ -130,7 +130,7 @@ const std::vector<std::string_view> kOvertaken{"delay p1.p0.request.1 60ms"};
 // p1 asks and tells p2, which asks too; p1's request to the server (or to p0) is late.
 const std::vector<std::string_view> kLate{"delay p1.p0.request.1 60ms"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> lamport_mutex_scenarios() {
   return {
       {.name = "three_requests",
        .kind = ScenarioKind::normal,
@@ -215,9 +215,9 @@ const Declaration& lamport_mutex() {
                       "A request that happened before another is granted before it."},
                      {"service", PropertyKind::liveness,
                       "Every request of a process that is up is granted."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = lamport_mutex_scenarios(),
+      .make = make_lamport_mutex,
+      .check = check_lamport_mutex};
   return kDeclaration;
 }
 

@@ -18,7 +18,7 @@ Operation work(std::int64_t ms, std::string holder) {
           .kind = "work"};
 }
 
-Setup make(const RunContext& context) {
+Setup make_lease(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   setup.processes.push_back({"issuer", "issuer", [parameters](const Birth& birth) {
@@ -85,7 +85,7 @@ void check_holders(const Record& record, Judge& judge) {
   }
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_lease(const RunContext&, const Record& record, Judge& judge) {
   check_holders(record, judge);
   const RecordEvent* newest = nullptr;
   for (const RecordEvent* each : outputs_of(record, "accepted")) {
@@ -121,7 +121,7 @@ std::vector<Setting> two_with(std::vector<Setting> more) {
 
 std::vector<Operation> both() { return {work(0, "h1"), work(5, "h2")}; }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> lease_scenarios() {
   return {{.name = "turns",
            .kind = ScenarioKind::normal,
            .title = "Three holders want the lease and have it in turn"},
@@ -216,9 +216,9 @@ const Declaration& lease() {
                       "The store takes no write of an older lease after one of a newer."},
                      {"service", PropertyKind::liveness,
                       "Whoever wants the lease and is up has it once."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = lease_scenarios(),
+      .make = make_lease,
+      .check = check_lease};
   return kDeclaration;
 }
 

@@ -27,7 +27,7 @@ enum Step : int {
   reads
 };
 
-const engine::Spec& spec() {
+const engine::Spec& multi_paxos_spec() {
   using base::PlantedBug;
   using product::TraceKind;
   static const engine::Spec kAll{
@@ -65,7 +65,9 @@ const engine::Spec& spec() {
   return kAll;
 }
 
-Setup make(const RunContext& context) { return engine::make_cluster(context, spec()); }
+Setup make_multi_paxos(const RunContext& context) {
+  return engine::make_cluster(context, multi_paxos_spec());
+}
 
 // n1 leads; the accepts of slot 2 are lost on all links, those of slot 3 arrive.
 std::vector<Setting> gap(std::string_view bug) {
@@ -171,7 +173,7 @@ std::vector<Scenario> leader_scenarios() {
   };
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> multi_paxos_scenarios() {
   std::vector<Scenario> all = slot_scenarios();
   const std::vector<Scenario> more = leader_scenarios();
   all.insert(all.end(), more.begin(), more.end());
@@ -213,8 +215,8 @@ const Declaration& multi_paxos() {
              "docs/design/0005-multi-paxos.md"}},
        .parameters = engine::cluster_parameters(
            {"accept_below_promise", "noop_over_report", "chosen_over_gap"}),
-       .scenarios = scenarios(),
-       .make = make});
+       .scenarios = multi_paxos_scenarios(),
+       .make = make_multi_paxos});
   return kDeclaration;
 }
 

@@ -13,7 +13,7 @@ namespace {
 using base::Duration;
 using base::Instant;
 
-Setup make(const RunContext& context) {
+Setup make_ntp(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   setup.processes.push_back(
@@ -64,7 +64,7 @@ void check_estimates(const RunContext& context, const Record& record, Judge& jud
   }
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_ntp(const RunContext& context, const Record& record, Judge& judge) {
   check_estimates(context, record, judge);
   const auto readings = outputs_of(record, "reading");
   for (std::size_t i = 1; i < readings.size(); ++i) {
@@ -86,7 +86,7 @@ void check(const RunContext& context, const Record& record, Judge& judge) {
                                      as_ms(size(reading_error(*readings.back()))), as_ms(target)));
 }
 
-void plot(const RunContext&, const Record& record, std::vector<Plot>& plots) {
+void plot_ntp(const RunContext&, const Record& record, std::vector<Plot>& plots) {
   Plot plot{.name = "error",
             .title = "The client's clock against the true time",
             .x_label = "true time, s",
@@ -106,7 +106,7 @@ const std::vector<std::string_view> kAllBack{
 const std::vector<std::string_view> kMostBack{
     "delay s1.c.answer.1 200ms", "delay s1.c.answer.3 200ms", "delay s1.c.answer.4 200ms"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> ntp_scenarios() {
   return {
       {.name = "slew",
        .kind = ScenarioKind::normal,
@@ -195,10 +195,10 @@ const Declaration& ntp() {
                      {"monotone", PropertyKind::safety, "The client's clock never goes back."},
                      {"synchronised", PropertyKind::liveness,
                       "In the end the client's clock is near the true time."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check,
-      .plot = plot};
+      .scenarios = ntp_scenarios(),
+      .make = make_ntp,
+      .check = check_ntp,
+      .plot = plot_ntp};
   return kDeclaration;
 }
 

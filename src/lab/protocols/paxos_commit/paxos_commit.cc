@@ -10,7 +10,7 @@ namespace {
 
 using commit::refuse;
 
-Setup make(const RunContext& context) {
+Setup make_paxos_commit(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   const paxos_tx::Cast cast(parameters);
   Setup setup = commit::make_cast<paxos_tx::Leader, paxos_tx::Participant>(context.parameters);
@@ -29,7 +29,7 @@ const std::vector<std::string_view> kAcceptorsCrash{
     "drop c.p3.commit.1", "crash c at 35ms",   "crash a1 at 50ms",  "restart a1 at 60ms",
     "crash a2 at 50ms",   "restart a2 at 60ms"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> paxos_commit_scenarios() {
   return {
       {.name = "all_yes",
        .kind = ScenarioKind::normal,
@@ -136,8 +136,8 @@ const Declaration& paxos_commit() {
              "a leader waits twice as long for votes and promises, a participant in doubt "
              "three times before it asks"},
             {"memory", 0, 1, 0, "", "of the acceptors", {"stable", "volatile"}}},
-       .scenarios = scenarios(),
-       .make = make});
+       .scenarios = paxos_commit_scenarios(),
+       .make = make_paxos_commit});
   return kDeclaration;
 }
 

@@ -30,7 +30,7 @@ enum Step : int {
   snapshots
 };
 
-const engine::Spec& spec() {
+const engine::Spec& raft_spec() {
   using base::PlantedBug;
   using product::TraceKind;
   static const engine::Spec kAll{
@@ -67,7 +67,7 @@ const engine::Spec& spec() {
   return kAll;
 }
 
-Setup make(const RunContext& context) { return engine::make_cluster(context, spec()); }
+Setup make_raft(const RunContext& context) { return engine::make_cluster(context, raft_spec()); }
 
 // n1 and n3 stand in one term, n2 votes for n1 and dies before its disk has the vote; later n3's
 // request reaches it.
@@ -268,7 +268,7 @@ std::vector<Scenario> change_scenarios() {
   };
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> raft_scenarios() {
   std::vector<Scenario> all{
       {.name = "election",
        .kind = ScenarioKind::normal,
@@ -344,8 +344,8 @@ const Declaration& raft() {
              "Raft, section 7"}},
        .parameters = engine::cluster_parameters(
            {"vote_twice", "vote_before_durable", "ack_before_durable", "no_config_guard"}),
-       .scenarios = scenarios(),
-       .make = make});
+       .scenarios = raft_scenarios(),
+       .make = make_raft});
   return kDeclaration;
 }
 

@@ -17,7 +17,7 @@ using reconciliation_detail::Delta;
 using reconciliation_detail::Plan;
 using reconciliation_detail::Views;
 
-Setup make(const RunContext& context) {
+Setup make_reconciliation(const RunContext& context) {
   const Plan plan(context.parameters);
   Setup setup;
   for (std::int64_t i = 1; i <= plan.nodes; ++i) {
@@ -70,7 +70,7 @@ void check_end(const Record& record, const Views& views, Judge& judge) {
                               : fmt::format("{} entries are older than somewhere else", stale));
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_reconciliation(const RunContext& context, const Record& record, Judge& judge) {
   const Plan plan(context.parameters);
   Views views = reconciliation_detail::no_views(plan.nodes, plan.keys);
   std::set<std::tuple<std::int64_t, std::int64_t, std::int64_t>> written;
@@ -106,7 +106,7 @@ void check(const RunContext& context, const Record& record, Judge& judge) {
   check_end(record, views, judge);
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> reconciliation_scenarios() {
   return {
       {.name = "scuttlebutt",
        .kind = ScenarioKind::normal,
@@ -199,9 +199,9 @@ const Declaration& reconciliation() {
                      {"bounded", PropertyKind::safety, "No message is longer than the MTU."},
                      {"converges", PropertyKind::liveness,
                       "Everyone who is up comes to know the newest version of every entry."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check,
+      .scenarios = reconciliation_scenarios(),
+      .make = make_reconciliation,
+      .check = check_reconciliation,
       .plot = reconciliation_detail::plot};
   return kDeclaration;
 }

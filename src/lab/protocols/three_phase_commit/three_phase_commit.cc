@@ -8,7 +8,7 @@ namespace {
 
 using commit::refuse;
 
-Setup make(const RunContext& context) {
+Setup make_three_phase_commit(const RunContext& context) {
   return commit::make_cast<three_phase::Coordinator, three_phase::Participant>(context.parameters);
 }
 
@@ -21,7 +21,7 @@ const std::vector<std::string_view> kOnePreCommitted{"drop c.p2.pre_commit.1",
 // The same, but it is not gone: nobody can tell the difference.
 const std::vector<std::string_view> kPartition{"partition c,p1|p2,p3 at 21ms until 1500ms"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> three_phase_commit_scenarios() {
   return {
       {.name = "all_yes",
        .kind = ScenarioKind::normal,
@@ -128,8 +128,8 @@ const Declaration& three_phase_commit() {
                        "what a participant does that hears nothing",
                        {"time_outs", "elected", "quorum"}}},
        .defaults = {{"time_limit", "5000"}},
-       .scenarios = scenarios(),
-       .make = make});
+       .scenarios = three_phase_commit_scenarios(),
+       .make = make_three_phase_commit});
   return kDeclaration;
 }
 

@@ -19,7 +19,7 @@ Operation say(std::int64_t ms, std::string process, std::string value) {
           .fields = {{"value", std::move(value)}}};
 }
 
-Setup make(const RunContext& context) {
+Setup make_total_order(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   Setup setup;
   for (std::int64_t i = 1; i <= parameters["members"]; ++i) {
@@ -76,7 +76,7 @@ void check_messages(const Record& record, Judge& judge) {
   }
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_total_order(const RunContext&, const Record& record, Judge& judge) {
   check_messages(record, judge);
   std::map<ProcessId, Deliveries> sequences;
   for (const RecordEvent* each : outputs_of(record, "deliver")) {
@@ -125,7 +125,7 @@ std::vector<Operation> four() {
 const std::vector<std::string_view> kMemberAway{"crash p3 at 40ms", "restart p3 at 100ms"};
 const std::vector<std::string_view> kSequencerAway{"crash p1 at 100ms", "restart p1 at 120ms"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> total_order_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
            .title = "Three members broadcast as it comes, all deliver in one order"},
@@ -213,9 +213,9 @@ const Declaration& total_order() {
            {"no_duplicate", PropertyKind::safety, "Nobody delivers a message twice."},
            {"delivery", PropertyKind::liveness,
             "What a member that never crashed broadcasts, everybody who is up delivers."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = total_order_scenarios(),
+      .make = make_total_order,
+      .check = check_total_order};
   return kDeclaration;
 }
 

@@ -97,7 +97,7 @@ class General final : public Process {
   bool is_ready_ = false;
 };
 
-Setup make(const RunContext& context) {
+Setup make_two_generals(const RunContext& context) {
   const auto factory = [parameters = context.parameters](const Birth& birth) {
     return std::make_unique<General>(birth.self, parameters);
   };
@@ -105,7 +105,7 @@ Setup make(const RunContext& context) {
                         {.name = "b", .role = "general", .make = factory}}};
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_two_generals(const RunContext&, const Record& record, Judge& judge) {
   const auto decisions = outputs_of(record, "decision");
   const auto orders = events_of(record, EventKind::input, "attack");
   std::vector<EventId> ids;
@@ -193,8 +193,8 @@ const Declaration& two_generals() {
             .title = "No confirmation but forty messengers, three of ten captured: almost certain",
             .set = {{"messages", "1"}, {"messengers", "40"}, {"loss", "30"}},
             .inputs = {order()}}},
-      .make = make,
-      .check = check};
+      .make = make_two_generals,
+      .check = check_two_generals};
   return kDeclaration;
 }
 

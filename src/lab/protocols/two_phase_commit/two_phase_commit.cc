@@ -8,7 +8,7 @@ namespace {
 
 using commit::refuse;
 
-Setup make(const RunContext& context) {
+Setup make_two_phase_commit(const RunContext& context) {
   return commit::make_cast<two_phase::Coordinator, two_phase::Participant>(context.parameters);
 }
 
@@ -20,7 +20,7 @@ const std::vector<std::string_view> kOneKnows{"drop c.p2.commit.1", "drop c.p3.c
                                               "crash c at 25ms"};
 const std::vector<std::string_view> kVoterCrashes{"crash p2 at 15ms", "restart p2 at 18ms"};
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> two_phase_commit_scenarios() {
   return {
       {.name = "all_yes",
        .kind = ScenarioKind::normal,
@@ -120,8 +120,8 @@ const Declaration& two_phase_commit() {
              "",
              "whether a vote is durable before it is sent",
              {"forced", "unforced"}}},
-       .scenarios = scenarios(),
-       .make = make});
+       .scenarios = two_phase_commit_scenarios(),
+       .make = make_two_phase_commit});
   return kDeclaration;
 }
 

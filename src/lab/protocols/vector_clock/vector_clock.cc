@@ -92,7 +92,7 @@ Operation at(std::int64_t ms, std::int64_t process, std::string name, std::int64
   return made;
 }
 
-Setup make(const RunContext& context) {
+Setup make_vector_clock(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   const std::int64_t processes = parameters["processes"];
   Setup setup;
@@ -135,7 +135,7 @@ void check_pair(const Record& record, const lab::Causality& causality, const Rec
   }
 }
 
-void check(const RunContext&, const Record& record, Judge& judge) {
+void check_vector_clock(const RunContext&, const Record& record, Judge& judge) {
   const lab::Causality causality(record);
   const auto events = outputs_of(record, "event");
   std::size_t received = 0;
@@ -165,7 +165,7 @@ std::vector<Setting> steady_with(std::vector<Setting> more) {
   return more;
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> vector_clock_scenarios() {
   return {
       {.name = "exchange",
        .kind = ScenarioKind::normal,
@@ -226,9 +226,9 @@ const Declaration& vector_clock() {
                       "An event with a smaller vector than another happened before it."},
                      {"stamping", PropertyKind::liveness,
                       "Every message is received and stamped."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check};
+      .scenarios = vector_clock_scenarios(),
+      .make = make_vector_clock,
+      .check = check_vector_clock};
   return kDeclaration;
 }
 

@@ -139,7 +139,7 @@ Operation put(std::int64_t ms, std::int64_t client, std::int64_t server, std::st
           .fields = {{"server", server}, {"value", std::move(value)}}};
 }
 
-Setup make(const RunContext& context) {
+Setup make_version_vectors(const RunContext& context) {
   const Parameters& parameters = context.parameters;
   const Cast cast(parameters);
   Setup setup;
@@ -227,7 +227,7 @@ void check_losses(const Record& record, const RecordEvent& stored,
   }
 }
 
-void check(const RunContext& context, const Record& record, Judge& judge) {
+void check_version_vectors(const RunContext& context, const Record& record, Judge& judge) {
   const Cast cast(context.parameters);
   const Seen seen(record);
   std::map<std::string_view, const RecordMessage*> messages;
@@ -266,7 +266,8 @@ void check(const RunContext& context, const Record& record, Judge& judge) {
                                written, writes, most, is_equal ? "the same" : "not the same"));
 }
 
-void plot(const RunContext& context, const Record& record, std::vector<Plot>& plots) {
+void plot_version_vectors(const RunContext& context, const Record& record,
+                          std::vector<Plot>& plots) {
   Plot plot{.name = "siblings",
             .title = "Values kept side by side",
             .x_label = "true time, ms",
@@ -304,7 +305,7 @@ std::vector<Setting> steady_with(std::vector<Setting> more) {
   return more;
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> version_vectors_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
            .title = "Two clients read and write through two servers as it comes"},
@@ -383,10 +384,10 @@ const Declaration& version_vectors() {
                       "No value is kept beside one whose writer had seen it."},
                      {"convergence", PropertyKind::liveness,
                       "All writes are acknowledged, and all servers keep the same values."}},
-      .scenarios = scenarios(),
-      .make = make,
-      .check = check,
-      .plot = plot};
+      .scenarios = version_vectors_scenarios(),
+      .make = make_version_vectors,
+      .check = check_version_vectors,
+      .plot = plot_version_vectors};
   return kDeclaration;
 }
 

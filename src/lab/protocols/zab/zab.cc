@@ -28,7 +28,7 @@ enum Step : int {
   reads
 };
 
-const engine::Spec& spec() {
+const engine::Spec& zab_spec() {
   using base::PlantedBug;
   using product::TraceKind;
   static const engine::Spec kAll{
@@ -72,7 +72,7 @@ const engine::Spec& spec() {
   return kAll;
 }
 
-Setup make(const RunContext& context) { return engine::make_cluster(context, spec()); }
+Setup make_zab(const RunContext& context) { return engine::make_cluster(context, zab_spec()); }
 
 // n1 leads, is cut off with a proposal that nobody else has, and comes back to a later epoch.
 std::vector<Setting> deposed() { return {{"clients", "2"}, {"time_limit", "9000"}}; }
@@ -87,7 +87,7 @@ std::vector<std::string_view> deposed_faults() {
           "partition c1|n1,n2,n3,c2 at 1100ms until 5000ms"};
 }
 
-std::vector<Scenario> scenarios() {
+std::vector<Scenario> zab_scenarios() {
   return {
       {.name = "broadcast",
        .kind = ScenarioKind::normal,
@@ -164,8 +164,8 @@ const Declaration& zab() {
              "or after a round to a quorum.",
              "docs/design/0006-zab.md"}},
        .parameters = engine::cluster_parameters({"ack_before_durable"}),
-       .scenarios = scenarios(),
-       .make = make});
+       .scenarios = zab_scenarios(),
+       .make = make_zab});
   return kDeclaration;
 }
 
