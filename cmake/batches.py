@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Which sources of a module can be compiled as one file: batches.py BYTES FILE...
 
-Prints one batch a line, its files separated by ';', of at most so many bytes. No file of a batch
-mentions a name that another one declares at the level of its namespace, unless both declare the
-same: so names of unnamed namespaces may repeat in a module.
+Prints one batch a line, its files separated by ';', of at most so many bytes. No file mentions a
+name that one before it in its batch keeps to itself, where it could see it: so names of unnamed
+namespaces may repeat in a module, and each means in a batch what it means alone.
 """
+import dataclasses
 import re
 import sys
 from pathlib import Path
@@ -12,81 +13,110 @@ from pathlib import Path
 NAME = r"(\w+)"
 DEFINE = re.compile(r"#define " + NAME)
 USING = re.compile(r"using (?:[\w:]*::)?" + NAME + r"(?: = .*)?;")
-TEST = re.compile(r"TEST\w*\(" + NAME + r", *" + NAME)
-TYPE = re.compile(r"(?:struct|class|enum class|enum|union) " + NAME)
+NAMESPACE = re.compile(r"namespace ([\w:]*) ?\{$")
+TYPE = re.compile(r"(?:struct|class|enum class|enum|union) " + NAME + r"\b(?!::)")
+UNSCOPED_ENUM = re.compile(r"^enum (?!class )[^{;]*\{([^}]*)\}", re.MULTILINE)
 MEMBER = re.compile(r"[\w:<>,&* \[\]]*?\w+::~?\w+\(")
 FUNCTION_OR_VALUE = re.compile(
     r"(?:[\w:<>,*& \[\]()]+? )?[&*]?" + NAME + r"(?:\[\w*\])?(?:\(| = |\{|;| \{)")
 FREE_FUNCTION = re.compile(r"(?:[\w:<>,* &]+ )[&*]?" + NAME + r"\(")
 
 
-def name_in(line: str, path: Path) -> tuple[str, str] | None:
-    """The name that a line at the level of a namespace declares, and what it stands for."""
-    if found := DEFINE.match(line):
-        return found[1], str(path)
+@dataclasses.dataclass(frozen=True)
+class Private:
+    """A name that only its file is meant to see."""
+    name: str
+    namespace: str  # ends with "::"; empty for macros and outside of namespaces
+    meaning: str  # equal where two files may both declare it
+    is_function: bool = False
+
+
+def name_in(line: str) -> re.Match[str] | None:
+    """What a line at the level of a namespace declares; the name is its first group."""
+    if found := DEFINE.match(line) or USING.match(line):
+        return found
     if not line or not (line[0].isalpha() or line[0] in "[_:"):
         return None
-    if found := USING.match(line):
-        return found[1], line
-    if found := TEST.match(line):
-        return f"{found[1]}_{found[2]}_Test", str(path)
-    if line.startswith(("namespace", "extern", "template", "using namespace")):
+    if line.startswith(("namespace", "extern", "template", "using namespace", "static_assert",
+                        "TEST", "TYPED_TEST", "INSTANTIATE_", "RC_GTEST")):
         return None
     if MEMBER.match(line.split("=")[0]) and not FREE_FUNCTION.match(line):
         return None
-    if found := TYPE.match(line) or FUNCTION_OR_VALUE.match(line):
-        return found[1], str(path)
-    return None
+    return TYPE.match(line) or FUNCTION_OR_VALUE.match(line)
 
 
-def names_of(path: Path) -> dict[str, str]:
-    text = re.sub(r'R"(\w*)\(.*?\)\1"', '""', path.read_text(encoding="utf-8"), flags=re.DOTALL)
-    return dict(found for line in text.split("\n") if (found := name_in(line, path)))
+def private_in(line: str, namespaces: list[str], path: Path) -> Private | None:
+    found = name_in(line)
+    if found is None:
+        return None
+    if found.re is DEFINE:
+        return Private(found[1], "", str(path))
+    if found.re is USING:
+        return Private(found[1], joined(namespaces), line)
+    is_function = found[0].endswith("(")
+    if is_function and "" not in namespaces and not line.startswith("static "):
+        return None  # a header declares it
+    return Private(found[1], joined(namespaces), str(path), is_function)
 
 
-def words_of(path: Path) -> set[str]:
-    """What a file mentions by its bare name."""
-    text = re.sub(r'//.*|"(?:[^"\\]|\\.)*"', "", path.read_text(encoding="utf-8"))
-    return set(re.findall(r"(?<![\w.>:])[A-Za-z_]\w*", text))
+def joined(namespaces: list[str]) -> str:
+    return "".join(f"{name}::" for name in namespaces if name)
 
 
-def meet(names: dict[str, str], other_names: dict[str, str], other_words: set[str]) -> bool:
-    return any(name in other_words and other_names.get(name) != what
-               for name, what in names.items())
+class Source:
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        text = path.read_text(encoding="utf-8")
+        self.bytes = len(text)
+        text = re.sub(r'R"(\w*)\(.*?\)\1"', '""', text, flags=re.DOTALL)
+        self.names = {found[1] for line in text.split("\n") if (found := name_in(line))}
+        self.privates: set[Private] = set()
+        self.namespaces = {""}
+        inside: list[str] = []
+        for line in text.split("\n"):
+            if opened := NAMESPACE.match(line):
+                inside.append(opened[1])
+                self.namespaces.add(joined(inside))
+            elif line.startswith("}  // namespace"):
+                inside.pop()
+            elif private := private_in(line, inside, path):
+                self.privates.add(private)
+        code = re.sub(r"""//.*|'\\?"'|"(?:[^"\\\n]|\\.)*\"""", "", text)
+        for enumerators in UNSCOPED_ENUM.findall(code):
+            self.privates |= {Private(name, "", str(path))
+                              for name in re.findall(r"(?:^|,)\s*" + NAME, enumerators)}
+        self.words = set(re.findall(r"(?<![\w.>:])[A-Za-z_]\w*", code))
+        self.called = set(re.findall(r"(?<![\w.>:])([A-Za-z_]\w*)[(<]", code))
+        self.called |= {private.name for private in self.privates}
+
+    def met_in(self, later: "Source") -> list[str]:
+        """Its private names that could change the meaning of a file behind it. A variable that is
+        called like a function hides it."""
+        return [private.name for private in self.privates
+                if private.name in (later.called if private.is_function else later.words)
+                and private not in later.privates
+                and any(each.startswith(private.namespace) for each in later.namespaces)]
 
 
-class Batch:
-    def __init__(self, most: int) -> None:
-        self.most = most
-        self.files: list[Path] = []
-        self.names: dict[str, str] = {}
-        self.words: set[str] = set()
-        self.bytes = 0
-
-    def takes(self, names: dict[str, str], words: set[str], size: int) -> bool:
-        return (self.bytes + size <= self.most
-                and not meet(names, self.names, self.words)
-                and not meet(self.names, names, words))
-
-    def add(self, path: Path, names: dict[str, str], words: set[str], size: int) -> None:
-        self.files.append(path)
-        self.names.update(names)
-        self.words |= words
-        self.bytes += size
+def place_in(batch: list[Source], source: Source) -> int | None:
+    """Behind all that must not see it, before all that it must not see."""
+    last = next((at for at, other in enumerate(batch) if other.met_in(source)), len(batch))
+    return None if any(source.met_in(other) for other in batch[last:]) else last
 
 
-def batches_of(most: int, paths: list[Path]) -> list[Batch]:
-    batches: list[Batch] = []
-    for path in paths:
-        names, words, size = names_of(path), words_of(path), path.stat().st_size
-        batch = next((each for each in batches if each.takes(names, words, size)), None)
-        if batch is None:
-            batch = Batch(most)
-            batches.append(batch)
-        batch.add(path, names, words, size)
+def batches_of(most: int, paths: list[Path]) -> list[list[Source]]:
+    batches: list[list[Source]] = []
+    for source in map(Source, paths):
+        for batch in batches:
+            fits = source.bytes + sum(other.bytes for other in batch) <= most
+            if fits and (place := place_in(batch, source)) is not None:
+                batch.insert(place, source)
+                break
+        else:
+            batches.append([source])
     return batches
 
 
 if __name__ == "__main__":
     for each in batches_of(int(sys.argv[1]), [Path(name) for name in sys.argv[2:]]):
-        print(";".join(str(path) for path in each.files))
+        print(";".join(str(source.path) for source in each))

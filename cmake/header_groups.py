@@ -13,7 +13,7 @@ import re
 import sys
 from pathlib import Path
 
-from batches import names_of, words_of
+from batches import Source
 
 INCLUDE = re.compile(r'^#include (?:"([^"]+)"|<([^>]+)>)', re.MULTILINE)
 
@@ -60,7 +60,8 @@ class Headers:
                 others |= included.others
             elif (own or other) not in self.known:
                 others.add(own or other)
-        return Header(name, frozenset(names_of(path)), frozenset(words_of(path)), frozenset(ours),
+        source = Source(path)
+        return Header(name, frozenset(source.names), frozenset(source.words), frozenset(ours),
                       frozenset(others))
 
     def would_lean_on(self, header: Header, group: Group) -> bool:

@@ -8,13 +8,16 @@ set_property(GLOBAL PROPERTY OSTRAKA_MANIFEST "")
 # The modules in which unit tests spend their time. Under sanitizers only these are optimised: for
 # the others that takes longer than it saves.
 set(OSTRAKA_HOT
-    base codec engine_memory engine_rocksdb kv lab/core lab/protocols sim_ports wal protocol/core
+    base codec engine_memory engine_rocksdb kv lab/core sim_ports wal protocol/core
     protocol/multi_paxos protocol/quorum protocol/raft protocol/testing protocol/zab)
 
-# The largest batch of sources that are compiled as one file. What it takes grows with the text;
-# beyond this one processor waits for another.
-set(OSTRAKA_BATCH_BYTES 120000)
-set(OSTRAKA_BATCH_BYTES_NOT_OPTIMISED 200000)
+# The largest batch of sources that are compiled as one file. Each batch costs about two seconds for
+# its headers; with larger ones a processor waits for another at the end of a build.
+set(OSTRAKA_BATCH_BYTES 320000)
+
+# The interpreter itself: a version manager's wrapper takes longer to start than these scripts run.
+execute_process(COMMAND python3 -c "import sys; print(sys.executable, end='')"
+                OUTPUT_VARIABLE OSTRAKA_PYTHON COMMAND_ERROR_IS_FATAL ANY)
 
 function(_ostraka_record)
   list(JOIN ARGN " " line)
@@ -167,8 +170,8 @@ function(_ostraka_check_headers_in_groups)
   list(REMOVE_DUPLICATES libraries)
   list(JOIN OSTRAKA_PRECOMPILED_HEADERS "," known)
   execute_process(
-    COMMAND python3 ${CMAKE_SOURCE_DIR}/cmake/header_groups.py ${CMAKE_SOURCE_DIR}/src "${known}"
-            ${headers}
+    COMMAND ${OSTRAKA_PYTHON} -BS ${CMAKE_SOURCE_DIR}/cmake/header_groups.py ${CMAKE_SOURCE_DIR}/src
+            "${known}" ${headers}
     OUTPUT_VARIABLE groups
     OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
   string(REPLACE ";" "," groups "${groups}")
@@ -219,13 +222,13 @@ endfunction()
 # made once. That halves the work of a whole build; where one file is compiled again and again,
 # OSTRAKA_UNITE is off. Not by CMake's own unity builds: those name their folder, so ccache would
 # serve no other work tree, and names would have to differ.
-# _ostraka_unite(<target> <folder, as seen from src> <bytes> <file>…)
-function(_ostraka_unite target folder bytes)
+# _ostraka_unite(<target> <folder, as seen from src> <file>…)
+function(_ostraka_unite target folder)
   if(NOT OSTRAKA_UNITE)
     return()
   endif()
   execute_process(
-    COMMAND python3 ${CMAKE_SOURCE_DIR}/cmake/batches.py ${bytes} ${ARGN}
+    COMMAND ${OSTRAKA_PYTHON} -BS ${CMAKE_SOURCE_DIR}/cmake/batches.py ${OSTRAKA_BATCH_BYTES} ${ARGN}
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
     OUTPUT_VARIABLE lines
     OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
@@ -258,11 +261,9 @@ function(_ostraka_library id module)
     add_library(ostraka_${id} STATIC ${LIB_SOURCES})
     set(scope PUBLIC)
     _ostraka_own(ostraka_${id})
-    set(batch ${OSTRAKA_BATCH_BYTES})
     if(OSTRAKA_SANITIZE
        AND NOT "${module}" IN_LIST OSTRAKA_HOT
        AND TARGET ostraka_precompiled_test)
-      set(batch ${OSTRAKA_BATCH_BYTES_NOT_OPTIMISED})
       # Like the tests, whose precompiled headers are those of a program.
       set_target_properties(ostraka_${id} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
       target_compile_options(ostraka_${id} PRIVATE -fPIE)
@@ -271,7 +272,7 @@ function(_ostraka_library id module)
     else()
       ostraka_use_precompiled(ostraka_${id} ostraka_precompiled)
     endif()
-    _ostraka_unite(ostraka_${id} ${module} ${batch} ${LIB_SOURCES})
+    _ostraka_unite(ostraka_${id} ${module} ${LIB_SOURCES})
     target_link_libraries(ostraka_${id} PRIVATE ${LIB_EXTERNAL})
   else()
     add_library(ostraka_${id} INTERFACE)
@@ -364,7 +365,7 @@ function(ostraka_module)
     add_executable(${id}_test ${ARG_TESTS})
     list(REMOVE_ITEM ARG_TESTS ${ARG_FUZZ_SOURCES})  # compiled for other programs as well
     list(FILTER ARG_TESTS INCLUDE REGEX "\\.cc$")
-    _ostraka_unite(${id}_test ${ARG_NAME} ${OSTRAKA_BATCH_BYTES_NOT_OPTIMISED} ${ARG_TESTS})
+    _ostraka_unite(${id}_test ${ARG_NAME} ${ARG_TESTS})
     _ostraka_targets_of(test_deps ${ARG_TEST_DEPS})
     ostraka_require_external(${ARG_TEST_EXTERNAL})
     target_link_libraries(${id}_test PRIVATE ostraka_${id} ${test_deps} ${ARG_TEST_EXTERNAL}
@@ -400,7 +401,7 @@ function(ostraka_test)
   add_executable(${ARG_NAME}_test ${ARG_SOURCES})
   cmake_path(RELATIVE_PATH CMAKE_CURRENT_SOURCE_DIR BASE_DIRECTORY ${CMAKE_SOURCE_DIR}/src
              OUTPUT_VARIABLE folder)
-  _ostraka_unite(${ARG_NAME}_test ${folder} ${OSTRAKA_BATCH_BYTES_NOT_OPTIMISED} ${ARG_SOURCES})
+  _ostraka_unite(${ARG_NAME}_test ${folder} ${ARG_SOURCES})
   target_link_libraries(${ARG_NAME}_test PRIVATE ${deps} ${ARG_EXTERNAL})
   _ostraka_gtest(${ARG_NAME}_test ${ARG_NAME} "${ARG_LABELS}")
 endfunction()
