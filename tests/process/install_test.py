@@ -1,5 +1,5 @@
-"""What `cmake --install` puts on a machine works from there: both programs, manual pages, units and
-settings."""
+"""What `cmake --install` puts on a machine works from there: both programs, manual pages, units,
+completion and settings."""
 
 import os
 import pathlib
@@ -32,6 +32,13 @@ def check_units(root, program):
             assert needed in unit, f"{name}: {needed} is missing"
 
 
+def check_completion(root, program):
+    """Where each shell looks for it, and what the installed program prints."""
+    for shell, path in (("bash", "bash-completion/completions/ostraka"),
+                        ("zsh", "zsh/vendor-completions/_ostraka")):
+        assert only(root, path).read_text() == run(program, "completion", shell).stdout, path
+
+
 def main():
     build = pathlib.Path(binary()).parents[1]
     with tempfile.TemporaryDirectory(prefix="ostraka-install-") as folder:
@@ -45,6 +52,7 @@ def main():
         assert only(root, "ostraka-server.1").read_text().startswith(".TH ostraka-server 1")
         assert "rocksdb" in only(root, "copyright").read_text().lower()
         check_units(root, program)
+        check_completion(root, program)
         # Every setting that the file offers is one that the server knows.
         settings = only(root, "ostraka.toml").read_text()
         offered = "\n".join(line[1:] for line in settings.splitlines()

@@ -21,6 +21,23 @@ def check_zone(node):
     assert re.match(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}[+-]\d\d:\d\d ", line), line
 
 
+def check_return(cluster):
+    """The log says that a member is lost, and that it is back."""
+    leader = cluster.wait_for_leader()
+    away = next(n for n in cluster.nodes if n is not leader)
+
+    def wait_for_line(words, start):
+        line = f"{words} {away.name} at 127.0.0.1:{away.peer}"
+        wait_until(lambda: line.encode() in leader.output(start), 20, f"the log says '{line}'")
+        return len(leader.output())
+
+    seen = wait_for_line("connected to", 0)
+    away.kill()
+    seen = wait_for_line("lost the connection to", seen)
+    away.start()
+    wait_for_line("connected to", seen)
+
+
 def check_removed(cluster):
     """A removed member that joins with its old folder: one line, exit code 6."""
     leader = cluster.wait_for_leader()
@@ -101,6 +118,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         check_zone(cluster.nodes[0])
+        check_return(cluster)
         check_removed(cluster)
         check_bench(cluster.wait_for_leader())
         check_unreachable_joiner(cluster)

@@ -1,9 +1,12 @@
 """What a service manager does with a server: it is told when the server is ready, alive, reloading
 and stopping (sd_notify); SIGHUP reads the files with secrets again; no harmless signal ends it."""
 
+import contextlib
+import http.client
 import os
 import signal
 import socket
+import subprocess
 import sys
 
 from harness import Cluster, Redis, RedisError, wait_until
@@ -34,6 +37,39 @@ def accepts(node, password):
         return False
 
 
+def ask_admin(node, method, path, password):
+    """The status of the answer, and its challenge."""
+    headers = {} if password is None else {"Authorization": f"Bearer {password}"}
+    with contextlib.closing(http.client.HTTPConnection(node.host, node.http, timeout=15)) as web:
+        web.request(method, path, headers=headers)
+        answer = web.getresponse()
+        return answer.status, answer.getheader("WWW-Authenticate")
+
+
+def check_admin(node, right, wrong):
+    for route in (("GET", "/admin/members"), ("POST", "/admin/member/remove"),
+                  ("GET", "/admin/keyspaces"), ("POST", "/admin/keyspace/drop")):
+        for password in (None, wrong):
+            got = ask_admin(node, *route, password)
+            assert got == (401, 'Bearer realm="ostraka"'), (route, password, got)
+    got = ask_admin(node, "GET", "/admin/members", right)
+    assert got == (200, None), got
+
+
+def check_password_file(node, password):
+    """The tools take it from a file, for HTTP and for the Redis protocol."""
+    right, wrong = node.folder.with_name("right"), node.folder.with_name("wrong")
+    right.write_text(f"{password}\n")
+    wrong.write_text("wrong\n")
+    for words, port in ((["member", "list"], node.http), (["put", "k", "v"], node.redis)):
+        for file, passes in ((right, True), (wrong, False)):
+            done = subprocess.run(
+                [node.program, *words, "--endpoint", f"{node.host}:{port}",
+                 "--password-file", file], capture_output=True, text=True, timeout=20, check=False)
+            assert (done.returncode == 0) == passes, done
+            assert passes or "password" in done.stderr, done
+
+
 def check_life(cluster, address):
     node = cluster.nodes[0]
     password = node.folder.parent / "password"
@@ -45,6 +81,8 @@ def check_life(cluster, address):
     node.start(wait=False)
     manager.wait_for("READY=1")
     assert accepts(node, "first"), "ready, and serves"
+    cluster.wait_for_leader()
+    check_admin(node, right="first", wrong="second")
     manager.wait_for("WATCHDOG=1")
 
     password.write_text("second\n")
@@ -53,6 +91,7 @@ def check_life(cluster, address):
     assert any(line.startswith("MONOTONIC_USEC=") for line in reloading), reloading
     manager.wait_for("READY=1")
     assert accepts(node, "second") and not accepts(node, "first")
+    check_admin(node, right="second", wrong="first")
 
     password.write_text("")
     node.process.send_signal(signal.SIGHUP)
@@ -77,6 +116,8 @@ def check_environment(cluster):
     node.flags = ["--peer", f"127.0.0.1:{node.peer}"]
     node.start()
     assert accepts(node, "hidden") and not accepts(node, "wrong")
+    cluster.wait_for_leader()
+    check_password_file(node, "hidden")
     assert node.stop() == 0
     # What the tools read is not meant for the server, which would shut its clients out.
     node.prefix = ["env", "OSTRAKA_PASSWORD=of-another-cluster"]

@@ -2,13 +2,15 @@
 
 import os
 import pathlib
+import re
+import shutil
 import signal
 import socket
 import subprocess
 import sys
 import tempfile
 
-from harness import Cluster, binary, free_ports, wait_until
+from harness import Cluster, binary, free_ports, skip, wait_until
 
 
 NOBODY = 65534  # a user without rights
@@ -191,6 +193,49 @@ def check_signals():
             assert node.stop() == 0
 
 
+def read_and_count(node):
+    """Reads once; then ostraka_reads_total by kind."""
+    with node.client() as client:
+        assert client.call("GET", "absent") is None
+    found = re.findall(r'^ostraka_reads_total{kind="(\w+)"} (\d+)$', node.get("/metrics")[1], re.M)
+    return {kind: int(count) for kind, count in found}
+
+
+def check_lease():
+    """A leader reads by its lease; with --lease off every read asks a quorum."""
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        wait_until(lambda: read_and_count(cluster.wait_for_leader())["lease"] > 0, 20,
+                   "a read is served by the lease")
+    with Cluster(3, flags=["--lease", "off"]) as cluster:
+        cluster.start_all()
+
+        def has_asked_often():
+            counts = read_and_count(cluster.wait_for_leader())
+            assert counts["lease"] == 0, counts
+            return counts["barrier"] >= 10
+        wait_until(has_asked_often, 20, "reads are served behind a barrier")
+
+
+def check_parent_is_synced():
+    """Else a loss of power can take a new data directory away, with all that was synced in it."""
+    if shutil.which("strace") is None or subprocess.run(
+            ["strace", "-D", "true"], capture_output=True, check=False).returncode != 0:
+        skip("strace is missing or cannot trace: the sync of a new data directory's parent was not "
+             "tried, the rest is right")
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        parent = node.folder.parent.resolve()
+        trace = parent / "syncs"
+        # -D: the server stays the child of this test, and strace ends with it.
+        node.prefix = ["strace", "-D", "-f", "-y", "-o", str(trace),
+                       "-e", "trace=/^mkdir,fsync,fdatasync"]
+        node.start()
+        calls = trace.read_text()
+        after_mkdir = calls.partition(f'{node.name}", ')[2]
+        assert re.search(rf"sync\(\d+<{re.escape(str(parent))}>", after_mkdir), calls
+
+
 def check_tools():
     with Cluster(1) as cluster:
         node = cluster.nodes[0]
@@ -250,6 +295,8 @@ def main():
     check_engines()
     check_signals()
     check_tools()
+    check_lease()
+    check_parent_is_synced()  # last, for it may skip
     print("ok")
 
 
