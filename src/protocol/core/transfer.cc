@@ -78,4 +78,12 @@ void Transfer::trace(model::NodeId to, TransferPhase phase, Effects& out) const 
   }
 }
 
+bool may_take_over(const TransferTarget& self, const Message& told, const LeasePromise& promise,
+                   base::Instant now) {
+  // A promise made in a later round belongs to a leader that has aborted this transfer.
+  const bool released = promise.is_released(told.term, told.context, now) || now >= promise.until;
+  return released && told.from == self.leader && !self.leads && self.is_voter &&
+         !self.is_installing && !self.is_changing;
+}
+
 }  // namespace ostraka::protocol

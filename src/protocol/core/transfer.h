@@ -1,5 +1,6 @@
-// A transfer of leadership, as the leader sees it that gives way: asked for, under way, over. Part
-// of engines; when the target has everything, and how it takes over, is theirs.
+// A transfer of leadership, as the leader sees it that gives way: asked for, under way, over. And
+// the two rules that keep it safe for the lease, the leader's and the target's. Part of engines;
+// when the target has everything, and how it takes over, is theirs.
 //
 // A value; no threads. At most one is under way; whoever asked for it is answered once.
 #pragma once
@@ -7,11 +8,14 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "protocol/core/effects.h"
+#include "protocol/core/election.h"
 #include "protocol/core/event.h"
+#include "protocol/core/message.h"
 
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::protocol {
 
@@ -71,5 +75,28 @@ class Transfer {
   std::uint16_t trace_kind_ = 0;
   std::optional<UnderWay> under_way_;
 };
+
+// For a leader that tells another to campaign: the promises that it holds, and those of its rounds
+// so far that are still on their way, no longer count. The engine then computes its lease anew.
+template <typename Leading, typename Peer>
+void give_up_promises(Leading& leading, std::vector<Peer>& peers) {
+  leading.lease_floor = leading.round;
+  for (Peer& peer : peers) {
+    peer.lease_stamp = {};
+  }
+}
+
+// What an engine knows of itself when it is told to campaign.
+struct TransferTarget {
+  bool leads = false;
+  model::NodeId leader;  // none: not known
+  bool is_voter = false;
+  bool is_installing = false;  // a snapshot
+  bool is_changing = false;    // the members: a campaign now could make rival configurations
+};
+
+// Whether it campaigns at once. `told.context`: the round up to which promises are released.
+[[nodiscard]] bool may_take_over(const TransferTarget& self, const Message& told,
+                                 const LeasePromise& promise, base::Instant now);
 
 }  // namespace ostraka::protocol

@@ -1,6 +1,7 @@
 // Leadership transfer, safe for the lease: the leader first gives up its lease, then tells the
 // target to campaign and names the round up to which promises are released.
 #include "base/planted_bug.h"
+#include "protocol/core/transfer.h"
 #include "protocol/multi_paxos/multi_paxos.h"
 
 namespace ostraka::protocol::multi_paxos {
@@ -43,10 +44,7 @@ void MultiPaxos::tell_to_campaign(Peer& peer) {
   if (planted(base::PlantedBug::paxos_lease_kept_in_transfer)) {
     return;
   }
-  leading.lease_floor = leading.round;
-  for (Peer& each : peers_) {
-    each.lease_stamp = {};
-  }
+  give_up_promises(leading, peers_);
   update_lease();
   trace(TraceKind::lease_given_up, leading.round);
 }
@@ -60,14 +58,14 @@ void MultiPaxos::repeat_transfer() {
 }
 
 void MultiPaxos::on_timeout_now(const Message& message) {
-  // A promise made in a later round belongs to a leader that has aborted this transfer.
-  const bool released = parts_.promise.is_released(message.term, message.context, now_) ||
-                        now_ >= parts_.promise.until;
-  if (message.from != leader_ || is_leader() || !is_voter() || installing_ || has_open_change() ||
-      !released) {
-    return;
+  const TransferTarget self{.leads = is_leader(),
+                            .leader = leader_,
+                            .is_voter = is_voter(),
+                            .is_installing = installing_.has_value(),
+                            .is_changing = has_open_change()};
+  if (may_take_over(self, message, parts_.promise, now_)) {
+    start_phase1(&message);
   }
-  start_phase1(&message);
 }
 
 }  // namespace ostraka::protocol::multi_paxos

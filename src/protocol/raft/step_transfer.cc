@@ -1,6 +1,7 @@
 // Leadership transfer (thesis 3.10), made safe for the lease: the leader first gives up its lease,
 // then tells the target to campaign and names the round up to which promises are released.
 #include "base/planted_bug.h"
+#include "protocol/core/transfer.h"
 #include "protocol/raft/raft.h"
 
 namespace ostraka::protocol::raft {
@@ -44,10 +45,7 @@ void Raft::tell_to_campaign(Peer& peer) {
   if (planted(base::PlantedBug::raft_lease_kept_in_transfer)) {
     return;
   }
-  leading.lease_floor = leading.round;
-  for (Peer& each : peers_) {
-    each.lease_stamp = {};
-  }
+  give_up_promises(leading, peers_);
   update_lease();
   trace(TraceKind::lease_given_up, leading.round);
 }
@@ -61,16 +59,14 @@ void Raft::repeat_transfer() {
 }
 
 void Raft::on_timeout_now(const Message& message) {
-  // A promise made in a later round belongs to a leader that has aborted this transfer.
-  const bool released = parts_.promise.is_released(message.term, message.context, now_) ||
-                        now_ >= parts_.promise.until;
-  // No campaign while a change of membership is under way: the rival configurations would meet.
-  const bool unapplied = log_.configuration().index > commit_;
-  if (message.from != leader_ || is_leader() || !is_voter() || installing_ || unapplied ||
-      !released) {
-    return;
+  const TransferTarget self{.leads = is_leader(),
+                            .leader = leader_,
+                            .is_voter = is_voter(),
+                            .is_installing = installing_.has_value(),
+                            .is_changing = log_.configuration().index > commit_};
+  if (may_take_over(self, message, parts_.promise, now_)) {
+    start_election(&message);
   }
-  start_election(&message);
 }
 
 }  // namespace ostraka::protocol::raft
