@@ -23,7 +23,7 @@ std::string text_of(const std::vector<Delta>& deltas) {
 
 // Owner 1 has changed k1 to k4, owner 2 k1 and k2.
 std::vector<Delta> news() {
-  Store store(2, 4);
+  KnownEntries store(2, 4);
   for (std::int64_t key = 1; key <= 4; ++key) {
     store.update(1, key, key);
   }
@@ -57,11 +57,11 @@ TEST(Reconciliation, BreadthTakesOneOfEachOwnerInTurn) {
 }
 
 TEST(Reconciliation, ADigestTellsWhatIsMissing) {
-  Store store(3, 2);
+  KnownEntries store(3, 2);
   store.update(1, 1, 0);
   store.update(1, 2, 0);
   store.update(1, 1, 0);
-  Store other(3, 2);
+  KnownEntries other(3, 2);
   const auto highest = other.digest(Method::scuttle_breadth, 1, 1000);
   EXPECT_EQ(highest.size(), 3U);
   EXPECT_EQ(text_of(store.newer_than(highest)), "1@3 1@2 ");
@@ -75,7 +75,7 @@ TEST(Reconciliation, ADigestTellsWhatIsMissing) {
 }
 
 TEST(Reconciliation, ADigestKeepsToItsBytesAndBeginsAnywhere) {
-  const Store store(5, 4);
+  const KnownEntries store(5, 4);
   const auto digest = store.digest(Method::precise_oldest, 4, 170);
   EXPECT_EQ(digest.size(), 12U);  // three owners
   EXPECT_EQ(digest.front().owner, 4);

@@ -25,7 +25,7 @@ Setup make_lease(const RunContext& context) {
                                return std::make_unique<lease_roles::Issuer>(birth, parameters);
                              }});
   setup.processes.push_back({"store", "store", [parameters](const Birth& birth) {
-                               return std::make_unique<lease_roles::Store>(birth, parameters);
+                               return std::make_unique<lease_roles::FencedStore>(birth, parameters);
                              }});
   base::Prng prng(context.seed);
   for (std::int64_t i = 1; i <= parameters["holders"]; ++i) {

@@ -130,11 +130,11 @@ void Holder::lapse(Effects& effects) {
 
 // -- store
 
-Store::Store(const Birth& birth, const Parameters& parameters)
+FencedStore::FencedStore(const Birth& birth, const Parameters& parameters)
     : is_fencing_(parameters.is_set("fencing")),
       highest_(number_or_zero(*birth.storage, "highest")) {}
 
-void Store::step(const Event& event, Effects& effects) {
+void FencedStore::step(const Event& event, Effects& effects) {
   const auto* received = std::get_if<Received>(&event.body);
   if (received == nullptr) {
     return;

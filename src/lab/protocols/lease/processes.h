@@ -55,9 +55,9 @@ class Holder final : public Process {
   std::int64_t written_ = 0;
 };
 
-class Store final : public Process {
+class FencedStore final : public Process {
  public:
-  Store(const Birth& birth, const Parameters& parameters);
+  FencedStore(const Birth& birth, const Parameters& parameters);
   void step(const Event& event, Effects& effects) override;
 
  private:

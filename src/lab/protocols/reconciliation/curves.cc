@@ -41,7 +41,7 @@ class Model {
   Model(const Plan& plan, std::uint64_t seed)
       : plan_(plan),
         prng_(seed),
-        stores_(static_cast<std::size_t>(plan.nodes), Store(plan.nodes, plan.keys)) {}
+        stores_(static_cast<std::size_t>(plan.nodes), KnownEntries(plan.nodes, plan.keys)) {}
 
   Round play(std::int64_t number) {
     Round round;
@@ -59,9 +59,9 @@ class Model {
   }
 
  private:
-  Store& of(std::int64_t node) { return stores_.at(static_cast<std::size_t>(node - 1)); }
+  KnownEntries& of(std::int64_t node) { return stores_.at(static_cast<std::size_t>(node - 1)); }
 
-  void meet(Store& one, Store& other, Round& round) {
+  void meet(KnownEntries& one, KnownEntries& other, Round& round) {
     const std::vector<Known> digest =
         one.digest(plan_.method, prng_.between(1, plan_.nodes), plan_.bytes_max);
     round.bytes += static_cast<double>(digest_bytes(plan_.method, digest.size()));
@@ -74,7 +74,8 @@ class Model {
     }
   }
 
-  void send(const Store& from, const std::vector<Known>& digest, Store& to, Round& round) {
+  void send(const KnownEntries& from, const std::vector<Known>& digest, KnownEntries& to,
+            Round& round) {
     const std::vector<Delta> sent = choose(plan_.method, from.newer_than(digest),
                                            deltas_max(plan_.bytes_max, plan_.value_bytes), prng_);
     for (const Delta& each : sent) {
@@ -98,7 +99,7 @@ class Model {
 
   Plan plan_;
   base::Prng prng_;
-  std::vector<Store> stores_;
+  std::vector<KnownEntries> stores_;
 };
 
 std::vector<Round> rounds_of(const Plan& plan, const Record& record) {

@@ -62,7 +62,7 @@ class Node final : public Process {
   std::int64_t self_;
   Plan plan_;
   base::Prng prng_;
-  Store store_;
+  KnownEntries store_;
   bool is_restart_;
 };
 

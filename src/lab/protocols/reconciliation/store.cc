@@ -93,7 +93,7 @@ std::size_t deltas_max(std::int64_t bytes_max, std::int64_t value_bytes) {
   return count;
 }
 
-Store::Store(std::int64_t owners, std::int64_t keys) : owners_(owners), keys_(keys) {
+KnownEntries::KnownEntries(std::int64_t owners, std::int64_t keys) : owners_(owners), keys_(keys) {
   for (std::int64_t owner = 1; owner <= owners; ++owner) {
     for (std::int64_t key = 1; key <= keys; ++key) {
       entries_.push_back({.owner = owner, .key = key});
@@ -101,20 +101,20 @@ Store::Store(std::int64_t owners, std::int64_t keys) : owners_(owners), keys_(ke
   }
 }
 
-Delta& Store::at(std::int64_t owner, std::int64_t key) {
+Delta& KnownEntries::at(std::int64_t owner, std::int64_t key) {
   return entries_.at(static_cast<std::size_t>((owner - 1) * keys_ + key - 1));
 }
 
-const Delta& Store::at(std::int64_t owner, std::int64_t key) const {
+const Delta& KnownEntries::at(std::int64_t owner, std::int64_t key) const {
   return entries_.at(static_cast<std::size_t>((owner - 1) * keys_ + key - 1));
 }
 
-Delta Store::update(std::int64_t owner, std::int64_t key, std::int64_t written) {
+Delta KnownEntries::update(std::int64_t owner, std::int64_t key, std::int64_t written) {
   return at(owner, key) = {
              .owner = owner, .key = key, .version = highest(owner) + 1, .written = written};
 }
 
-bool Store::take(const Delta& delta) {
+bool KnownEntries::take(const Delta& delta) {
   Delta& mine = at(delta.owner, delta.key);
   if (delta.version <= mine.version) {
     return false;
@@ -123,11 +123,11 @@ bool Store::take(const Delta& delta) {
   return true;
 }
 
-std::int64_t Store::version(std::int64_t owner, std::int64_t key) const {
+std::int64_t KnownEntries::version(std::int64_t owner, std::int64_t key) const {
   return at(owner, key).version;
 }
 
-std::int64_t Store::highest(std::int64_t owner) const {
+std::int64_t KnownEntries::highest(std::int64_t owner) const {
   std::int64_t highest = 0;
   for (std::int64_t key = 1; key <= keys_; ++key) {
     highest = std::max(highest, version(owner, key));
@@ -135,14 +135,14 @@ std::int64_t Store::highest(std::int64_t owner) const {
   return highest;
 }
 
-std::vector<Delta> Store::all() const {
+std::vector<Delta> KnownEntries::all() const {
   std::vector<Delta> known;
   std::ranges::copy_if(entries_, std::back_inserter(known),
                        [](const Delta& each) { return each.version != 0; });
   return known;
 }
 
-void Store::describe(Method method, std::int64_t owner, std::vector<Known>& lines) const {
+void KnownEntries::describe(Method method, std::int64_t owner, std::vector<Known>& lines) const {
   if (!is_precise(method)) {
     lines.push_back({.owner = owner, .key = 0, .version = highest(owner)});
     return;
@@ -152,7 +152,8 @@ void Store::describe(Method method, std::int64_t owner, std::vector<Known>& line
   }
 }
 
-std::vector<Known> Store::digest(Method method, std::int64_t first, std::int64_t bytes_max) const {
+std::vector<Known> KnownEntries::digest(Method method, std::int64_t first,
+                                        std::int64_t bytes_max) const {
   std::vector<Known> lines;
   for (std::int64_t i = 0; i < owners_; ++i) {
     std::vector<Known> more = lines;
@@ -165,7 +166,7 @@ std::vector<Known> Store::digest(Method method, std::int64_t first, std::int64_t
   return lines;
 }
 
-std::vector<Known> Store::answer(Method method, const std::vector<Known>& other) const {
+std::vector<Known> KnownEntries::answer(Method method, const std::vector<Known>& other) const {
   std::vector<Known> lines;
   std::int64_t last = 0;  // the lines of an owner stand together
   for (const Known& each : other) {
@@ -177,7 +178,7 @@ std::vector<Known> Store::answer(Method method, const std::vector<Known>& other)
   return lines;
 }
 
-std::vector<Delta> Store::newer_than(const std::vector<Known>& digest) const {
+std::vector<Delta> KnownEntries::newer_than(const std::vector<Known>& digest) const {
   std::vector<Delta> newer;
   for (const Known& line : digest) {
     const std::int64_t first = line.key == 0 ? 1 : line.key;
@@ -191,7 +192,7 @@ std::vector<Delta> Store::newer_than(const std::vector<Known>& digest) const {
   return newer;
 }
 
-bool Store::lacks(const std::vector<Known>& digest) const {
+bool KnownEntries::lacks(const std::vector<Known>& digest) const {
   return std::ranges::any_of(digest, [this](const Known& line) {
     return line.version > (line.key == 0 ? highest(line.owner) : version(line.owner, line.key));
   });

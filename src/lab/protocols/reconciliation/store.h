@@ -41,9 +41,9 @@ inline constexpr std::int64_t kHeaderBytes = 20;
 [[nodiscard]] std::int64_t digest_bytes(Method method, std::size_t lines);
 [[nodiscard]] std::int64_t deltas_bytes(std::size_t deltas, std::int64_t value_bytes);
 
-class Store {
+class KnownEntries {
  public:
-  Store(std::int64_t owners, std::int64_t keys);
+  KnownEntries(std::int64_t owners, std::int64_t keys);
   // The owner itself changes an entry.
   Delta update(std::int64_t owner, std::int64_t key, std::int64_t written);
   // False: what is known is as new.
