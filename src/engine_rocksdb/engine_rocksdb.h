@@ -38,12 +38,22 @@ struct Options {
   // All families; flushed when full. Twice as much as the log between two checkpoints, so that
   // those are the only flushes: small ones in between would be merged as often as large ones.
   std::uint64_t write_buffer_bytes = std::uint64_t{96} << 20;
-  std::uint64_t table_bytes_max = std::uint64_t{1} << 30;  // of one exported table
+  // Of one exported table. Lower: a snapshot is more files, each to be synced and ingested.
+  std::uint64_t table_bytes_max = std::uint64_t{1} << 30;
+  // Tables kept open. Lower: reads open them again more often; higher: fewer descriptors are left
+  // for clients.
   int open_files_max = 256;
+  // Flushes and merges at once. Higher: they keep up with more writes, and take more of the
+  // processors and the disk from the reactor and the log.
   int background_jobs = 2;
-  base::Duration recovery_interval = base::Duration::seconds(1);      // between attempts
-  base::Duration merge_retry_interval = base::Duration::seconds(10);  // after one without room
-  base::Duration rest_interval = base::Duration::seconds(2);  // with few writes, then it merges
+  // Between attempts to recover. Longer: writes come back later; shorter: more attempts in vain.
+  base::Duration recovery_interval = base::Duration::seconds(1);
+  // After a merge without room. Longer: the space of deleted data comes back later; shorter: more
+  // merges are begun in vain.
+  base::Duration merge_retry_interval = base::Duration::seconds(10);
+  // After so long with few writes it merges; the pace of merges is measured over it, too. Shorter:
+  // a mere pause starts merges; longer: reads look into more files for longer.
+  base::Duration rest_interval = base::Duration::seconds(2);
 };
 
 // Blocking. `files.root()` names the data directory and must not be empty; `files` and `executor`

@@ -36,8 +36,11 @@ class KeyWatcher;  // key_watcher.h
 // Bounds on sessions; part of the replicated semantics, so every replica has the same.
 struct SessionLimits {
   std::uint32_t replies_kept_max = 8192;  // per session, beyond: the oldest is forgotten
-  // a session without commands expires after this much log time
+  // A session without commands expires after this much log time. Shorter: the retries of a node
+  // that was cut off end as unknown sooner; longer: replies for dead nodes are kept for longer.
   std::int64_t expiry_ms = 60'000;
+  // Beyond, the one that was unused for longest ends. Lower: that may be one with retries to come,
+  // which end as unknown; higher: more state on every replica.
   std::uint32_t sessions_max = 4096;
 };
 

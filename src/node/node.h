@@ -58,8 +58,10 @@ struct Options {
   // no release before, and does not wait.
   std::optional<base::Duration> raise_version_after = base::Duration::seconds(3600);
   // A node that is silent for so long is given up: its copies of shards are made good on others.
+  // Shorter: a mere reboot has its data copied; longer: shards lack a copy for longer.
   base::Duration dead_after = base::Duration::seconds(300);
-  // Neighbouring shards that were small and quiet for so long become one.
+  // Neighbouring shards that were small and quiet for so long become one. Shorter: load that comes
+  // and goes splits and merges them again and again; longer: more shards stay.
   base::Duration merge_after = base::Duration::seconds(600);
   // Where it stands; empty: as the directory has it.
   std::map<std::string, std::string> labels;

@@ -41,7 +41,8 @@ struct Options {
   // kept in any case; the protocol's own bounds limit those). Lower: a follower that lags makes its
   // leader read from the disk sooner.
   std::size_t log_cache_bytes = 32U << 20;
-  // What is kept of that when everything is applied and acknowledged.
+  // What is kept of that when everything is applied and acknowledged. Higher: more memory for each
+  // idle shard; lower: a new leader reads from the disk sooner for a follower that lags.
   std::size_t log_cache_idle_bytes = 64U << 10;
   // Payload bytes applied in one turn; the rest waits for the next turn. Higher: clients and
   // heartbeats wait longer for the reactor; lower: more turns to catch up.
@@ -57,7 +58,8 @@ struct Options {
   std::size_t garbage_keys_max = 256;
   // Reads of bounded staleness that wait; beyond: busy at once.
   std::size_t stale_reads_max = 65536;
-  // A read that waits for a fresh enough state ends with too_stale after this.
+  // A read that waits for a fresh enough state ends with too_stale after this. Shorter: a brief lag
+  // fails reads; longer: clients of a node that is cut off hear of it later.
   base::Duration stale_read_timeout = base::Duration::milliseconds(1000);
   // As in protocol::Settings: for so long a leader relies on no promise after its monotonic clock
   // stood still.
@@ -72,9 +74,11 @@ struct Options {
   // it (two election timeouts). Longer: writes are refused for longer; shorter: a disk that fills
   // for a moment costs a change of leader.
   base::Duration disk_full_step_down = base::Duration::milliseconds(1600);
-  // A write of the log that takes longer makes this node unfit to lead (an election timeout). It is
-  // fit again when all have been faster for so long.
+  // A write of the log that takes longer makes this node unfit to lead (an election timeout).
+  // Shorter: one slow sync costs a change of leader; longer: clients wait longer for a bad disk.
   base::Duration log_slow_min = base::Duration::milliseconds(800);
+  // It is fit again when all have been faster for so long. Shorter: a disk that hangs now and then
+  // may lead in between; longer: fewer nodes can take over.
   base::Duration log_quick_for = base::Duration::seconds(10);
   // A shard that nobody has used for so long sleeps: no message, no timer. Its first use then costs
   // a round trip more. Where many are awake they sleep sooner (AwakeShards). Shorter: shards that

@@ -34,10 +34,13 @@ struct Options {
   // Streams for new shards; streams found on disk are opened in any case.
   std::uint32_t streams = 1;
   // Lowered on small disks, so that a segment takes at most 1/16 of the free space at open().
+  // Larger: fewer files to prepare, but spares take more disk and space comes back in larger steps.
   std::uint64_t segment_bytes = 64ULL << 20;
   // The first segment of a new log, so that a fresh node starts at once.
+  // Larger: open() takes longer; smaller: the first writes may wait for the second segment.
   std::uint64_t initial_segment_bytes = 1ULL << 20;
-  // Preallocated or recycled segments held ready.
+  // Preallocated or recycled segments held ready. Fewer: a burst of writes waits for a new one
+  // sooner; more: more disk lies idle.
   std::uint32_t spare_segments = 2;
   // Recycled ones, while the log takes so many within `spare_rest`: several come back at once when
   // a checkpoint frees them, and a new one costs each byte twice. Fewer on small disks: those
@@ -53,7 +56,8 @@ struct Options {
   // After so much idleness an empty batch seals the last one: damage to it is then known from a
   // torn tail. Longer: the last write is without that for longer.
   base::Duration seal_after = base::Duration::milliseconds(200);
-  // Back-off of a full disk.
+  // Back-off of a full disk, doubled from the first to the second. Longer: writes go on later once
+  // there is room; shorter: more attempts in vain.
   base::Duration retry_min = base::Duration::milliseconds(50);
   base::Duration retry_max = base::Duration::seconds(2);
   // Lanes of Executor::run_blocking: background, reads, then one per stream.

@@ -52,10 +52,17 @@ using Handler = std::move_only_function<void(const Request&, Responder)>;
 
 struct ServerOptions {
   codec::HttpLimits limits = {};
+  // Beyond, the one that was quiet for longest makes way. Higher: more descriptors and memory.
   std::size_t connections_max = 1000;
-  base::Duration request_timeout = base::Duration::seconds(10);  // first byte to last
-  base::Duration idle_timeout = base::Duration::seconds(60);     // between requests
-  base::Duration write_timeout = base::Duration::seconds(30);    // nothing of an answer leaves
+  // From the first byte to the last, then 408. Shorter: slow links fail; longer: half a request
+  // holds its memory for longer.
+  base::Duration request_timeout = base::Duration::seconds(10);
+  // Between requests. Shorter: a client that asks rarely connects anew each time; longer: more
+  // connections lie idle.
+  base::Duration idle_timeout = base::Duration::seconds(60);
+  // While nothing of an answer leaves. Shorter: a reader that pauses is cut; longer: an answer that
+  // nobody reads holds its memory for longer.
+  base::Duration write_timeout = base::Duration::seconds(30);
   // Counts half-received requests and answers that nobody reads. Outlives the server; null: none.
   ClientMemory* memory = nullptr;
 };

@@ -22,13 +22,19 @@ class Tracking;     // tracking.h
 // Bounds on one connection.
 struct ConnectionLimits {
   codec::RespLimits requests;
+  // Of a key or a channel's name; beyond, the command is refused. Lower: longer keys that are
+  // stored can no longer be named; higher: each may take so much memory wherever it is kept.
   std::size_t key_bytes_max = 64U << 10;
   // Commands whose reply has not left: beyond, no further request is read.
   std::uint32_t in_flight_max = 1024;
   // Commands that one connection may bring in one turn before others get theirs.
   std::uint32_t commands_per_turn_max = 128;
+  // Beyond, WATCH is refused. Higher: one EXEC may have more keys to compare while others wait.
   std::uint32_t watched_keys_max = 4096;
+  // Beyond, a further one is refused. Higher: one client can hold more memory.
   std::size_t subscriptions_max = 1'000'000;
+  // Queued by MULTI; beyond, the command is refused. Higher: more memory for one client, and larger
+  // log entries, behind which other writes wait.
   std::size_t transaction_bytes_max = 64U << 20;
   // Replies that the client has not taken. Requests are read on while what they will add fits;
   // beyond, or after `stall` in which the client neither sent nor took anything, the connection is

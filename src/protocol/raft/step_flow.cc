@@ -28,6 +28,8 @@ void Raft::note_match(Peer& peer, model::LogIndex match, model::LogIndex receive
   peer.match = std::max(peer.match, match);
   peer.received = std::max({peer.received, received, peer.match});
   peer.in_flight.acknowledge(peer.match);
+  // Not on a late acknowledgement from before the base: the entries behind it are gone, and the
+  // snapshot that is under way would be asked for again.
   if (peer.flow == Flow::snapshot && peer.received >= log_.base()) {
     begin_replicate(peer);
   }
@@ -65,6 +67,7 @@ void Raft::ask(Peer& peer) {
   peer.progress = now_;
   peer.patience = next_patience(peer.patience, settings_);
   peer.probe_last = peer.next.prev();
+  // The log no longer has that entry: there is no term to ask with, and nothing to repeat from.
   if (peer.probe_last < log_.base()) {
     want_snapshot(peer);
     return;

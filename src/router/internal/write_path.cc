@@ -269,6 +269,7 @@ void WritePath::on_result(model::Serial serial, const base::Result<base::ByteVie
   }
   last_refusal_.reset();
   Slot& slot = window_.at(number);
+  // Sent twice and answered twice: the second answer would count in the queue time again.
   if (slot.done) {
     return;
   }
@@ -308,6 +309,7 @@ void WritePath::on_refused(model::Serial first, std::uint32_t count, base::Error
     }
     return;
   }
+  // Of a session that is lost, and its window with it: it must not hold back the next registration.
   if (state_ != State::active) {
     return;
   }
@@ -425,6 +427,7 @@ base::ErrorCode WritePath::definite_code() const {
     return base::ErrorCode::no_leader;
   }
   const base::ErrorCode code = last_refusal_.value_or(base::ErrorCode::no_quorum);
+  // For a call that is certainly not done: an indefinite code would tell its client "perhaps".
   return base::certainty_of(code) == base::Certainty::definite ? code : base::ErrorCode::no_quorum;
 }
 
@@ -460,6 +463,8 @@ void WritePath::expire_window(base::Instant now) {
     }
     replace_by_touch(slot);  // its serial stays in use: behind a gap nothing would be done
     ++context_.counters.deadlines;
+    // An attempt that nobody has answered may still be done: a client that heard "not done" would
+    // send the write again, and have it done twice.
     if (slot.open_attempts == 0) {
       end_slot(slot, base::fail(definite_code(), "not sent before its deadline"));
     } else {
