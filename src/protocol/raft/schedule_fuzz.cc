@@ -1,5 +1,5 @@
-// Correct nodes on a network and disks as bad as the input spells (faults: F10): every invariant of
-// a cluster holds.
+// Correct nodes on a network and disks as bad as the input spells: every invariant of a cluster
+// holds.
 #include "base/assert.h"
 #include "protocol/raft/probe.h"
 #include "protocol/testing/schedule_run.h"

@@ -1,6 +1,6 @@
 // A schedule of messages of a peer that is authenticated and wrong, of completions and of requests,
-// spelled by arbitrary bytes (faults: F10), for any engine. Aborts when a peer can fire an
-// assertion, or bring the engine to break its driver's contract.
+// spelled by arbitrary bytes, for any engine. Aborts when a peer can fire an assertion, or bring
+// the engine to break its driver's contract.
 //
 // An engine's own test and fuzz target say with a HostileEngine what its messages look like, so
 // that most of what is invented is nearly right. Threads: none. The same bytes give the same run.

@@ -1,5 +1,5 @@
-// A node under messages of a peer that is authenticated and wrong (faults: F10): the input spells a
-// schedule; no assertion that a peer can fire.
+// A node under messages of a peer that is authenticated and wrong: the input spells a schedule; no
+// assertion that a peer can fire.
 #include "protocol/zab/testing/hostile.h"
 
 #include <cstddef>

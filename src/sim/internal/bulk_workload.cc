@@ -34,9 +34,9 @@ void BulkWorkload::start() {
 void BulkWorkload::judge_goodput() {
   options_.think_ms_max = std::max<std::int64_t>(options_.think_ms_max, 1000);
   if (ok_ < options_.done_min) {
-    world_.fail("E9: only " + std::to_string(ok_) + " operations were done");
+    world_.fail("large values: only " + std::to_string(ok_) + " operations were done");
   } else if (!failed_.empty()) {
-    world_.fail("E9: an operation that the links carry failed: " + failed_);
+    world_.fail("large values: an operation that the links carry failed: " + failed_);
   }
 }
 
@@ -85,7 +85,7 @@ void BulkWorkload::read(std::size_t at, std::size_t key) {
     if (is_done(reply)) {
       world_.mark("bulk_read");
       if (reply.text.size() != static_cast<std::size_t>(options_.value_bytes)) {
-        world_.fail("E9: a value was acknowledged, and read with " +
+        world_.fail("large values: a value was acknowledged, and read with " +
                     std::to_string(reply.text.size()) + " bytes");
       }
     }
@@ -103,7 +103,8 @@ void BulkWorkload::read_final_state() {
       lane.client->send({"STRLEN", key.name}, [this, &key](const Reply& reply) {
         --open_;
         if (reply.outcome != Outcome::ok || reply.text != std::to_string(options_.value_bytes)) {
-          verdict_ = "E9: " + key.name + " was acknowledged, and now STRLEN says " + reply.text;
+          verdict_ =
+              "large values: " + key.name + " was acknowledged, and now STRLEN says " + reply.text;
         }
       });
     }

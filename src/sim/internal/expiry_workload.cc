@@ -116,7 +116,7 @@ void ExpiryWorkload::saw_time_left(const Key& key, std::int64_t left_ms) {
 
 void ExpiryWorkload::violated(const Key& key, const std::string& what) {
   if (verdict_.empty()) {
-    verdict_ = "E7: " + key.name + " with PX " + std::to_string(key.ttl_ms) + " " + what;
+    verdict_ = "expiry: " + key.name + " with PX " + std::to_string(key.ttl_ms) + " " + what;
     world_.fail(verdict_);
   }
 }
@@ -131,7 +131,7 @@ std::string ExpiryWorkload::judge() {
     }
     kv::StateMachine& state = node->store()->find(model::ShardId{1})->state_machine();
     if (!state.expired_command(base::WallTime::from_milliseconds(kFarMs), 1).empty()) {
-      verdict_ = "E7: at the quiet end an expired key is still on " + name;
+      verdict_ = "expiry: at the quiet end an expired key is still on " + name;
     }
   }
   return verdict_;

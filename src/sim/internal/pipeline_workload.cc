@@ -89,7 +89,7 @@ void PipelineWorkload::judge_value(const Lane& lane, const std::string& value) {
       std::ranges::adjacent_find(numbers, std::ranges::greater_equal{}) == numbers.end();
   const bool complete = std::ranges::includes(numbers, lane.acknowledged);
   if ((!rising || !complete) && verdict_.empty()) {
-    verdict_ = "E6: " + lane.key +
+    verdict_ = "pipeline: " + lane.key +
                (rising ? " lost an acknowledged append: " : " is out of order: ") +
                value.substr(0, 300);
   }

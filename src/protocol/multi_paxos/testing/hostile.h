@@ -1,4 +1,4 @@
-// What Multi-Paxos's messages look like to a peer that is authenticated and wrong (faults: F10).
+// What Multi-Paxos's messages look like to a peer that is authenticated and wrong.
 #pragma once
 
 #include "protocol/multi_paxos/probe.h"

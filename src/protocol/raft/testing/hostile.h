@@ -1,4 +1,4 @@
-// What Raft's messages look like to a peer that is authenticated and wrong (faults: F10).
+// What Raft's messages look like to a peer that is authenticated and wrong.
 #pragma once
 
 #include "protocol/raft/probe.h"

@@ -1,4 +1,4 @@
-// What ZAB's messages look like to a peer that is authenticated and wrong (faults: F10).
+// What ZAB's messages look like to a peer that is authenticated and wrong.
 #pragma once
 
 #include "protocol/testing/hostile_run.h"
