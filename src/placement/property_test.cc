@@ -125,6 +125,19 @@ TEST(Planning, LeavesABalancedClusterAloneWhateverItsLoadsDo) {
   }
 }
 
+TEST(Planning, ALeadershipTooManyIsNotHandedRound) {
+  base::Prng prng(1);
+  Rehearsal cluster(testing::new_cluster(3, 10, testing::orders(3)), kSpeed);
+  for (int turns = 0; turns < 100; ++turns) {
+    for (ShardPicture& shard : cluster.picture().shards) {
+      shard.reads = 950 + 100 * prng.unit();
+    }
+    cluster.picture().balancing = true;
+    testing::turn(cluster);
+  }
+  EXPECT_EQ(cluster.counts().transfers, 0U);
+}
+
 // A node that joins gets its share and hardly any copy moves between the others.
 TEST(Planning, MovesLittleMoreThanItMust) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
@@ -138,6 +151,22 @@ TEST(Planning, MovesLittleMoreThanItMust) {
     EXPECT_LE(overview(cluster.picture()).evenness.copies, 0.1);
     EXPECT_LE(overview(cluster.picture()).evenness.leaders, 0.1);
   }
+}
+
+TEST(Planning, ALostNodeIsMadeGoodTheSoonerTheMoreThereAre) {
+  const auto turns_with = [](std::uint32_t nodes) {
+    constexpr std::uint32_t kShardsOfEach = 100;
+    Rehearsal cluster(testing::new_cluster(nodes, kShardsOfEach * nodes, testing::orders(3)),
+                      kSpeed);
+    cluster.picture().nodes.front().given_up = true;
+    cluster.set_alive(cluster.picture().nodes.front().id, false);
+    int turns = 0;
+    for (; turns < 1'000 && overview(cluster.picture()).under_replicated > 0; ++turns) {
+      testing::turn(cluster);
+    }
+    return turns;
+  };
+  EXPECT_LT(3 * turns_with(21), turns_with(5));
 }
 
 TEST(Planning, AnOldPlanDoesNoHarm) {

@@ -19,6 +19,9 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   # A program whose runs depend on an address does not pass that.
   add_test(NAME sim.exact_can_fail COMMAND ${same_trace} e4_calm --mutant sim:seed_by_address)
   set_tests_properties(sim.exact_can_fail PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "two runs differ")
+  # The planner on paper: ends with 1 unless everything comes to rest within 10 % of even.
+  add_test(NAME sim.placement COMMAND ostraka sim --placement --nodes 50 --shards 5000 --zones 5)
+  set_tests_properties(sim.placement PROPERTIES LABELS sim)
   # Seeds that once found something, in the product or in a checker.
   foreach(run IN ITEMS e7_slow_clock:3 e7_wall_step:10 e7_wall_step:23 fsync_failures:2 e8_wiped_voter:102 s13_damaged_log:2
                        s13_one_node:4 s7_minority:500006 s7_topologies:101
@@ -32,7 +35,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   # Under ZAB: 11 and 14 found candidates that were elected for ever by nodes that could not reach
   # them, and a snapshot that a leader refused to send before it served.
   # members: a leader went on before its invariants had heard what it had applied.
-  foreach(run IN ITEMS members:8 s7_random:1 s7_random:11 s7_random:14)
+  foreach(run IN ITEMS members:8 s7_random:1 s7_random:11 s7_random:14 s_removal_not_agreed:1)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)
     list(GET parts 1 seed)

@@ -22,11 +22,12 @@ constexpr double kDiskFull = 0.85;
 // moving for them.
 constexpr double kIdleLoad = 100;
 
-// Loads come and go: a move has to be worth it though both nodes' loads were so much other than
-// they seem. Else the node that has one shard more than the others would be another one all the
-// time.
+// Loads come and go: a move that only hands a surplus of leaders on has to be worth it though both
+// nodes' loads were so much other than they seem, or it would go round for ever. To doubt every
+// move would stop a new node 15 % short of its share.
 constexpr double kDoubt = 0.05;
-constexpr std::size_t kLoad = 2;  // in Amounts
+constexpr std::size_t kLeaders = 1;  // in Amounts
+constexpr std::size_t kLoad = 2;
 
 // Numbers of nodes are small (model/ids.h).
 constexpr std::uint32_t kNodeIdMax = 65'535;
@@ -300,8 +301,10 @@ double Cluster::burden(const Place& to, const Amounts& amounts, double doubt) co
 
 double Cluster::worth(const Place& from, const Place& to, const Amounts& amounts,
                       double threshold) const {
-  return size_of(amounts) *
-         (relief(from, amounts, kDoubt) - burden(to, amounts, kDoubt) - threshold);
+  const double ahead = from.level[kLeaders] - to.level[kLeaders];
+  const double moved = amounts[kLeaders] / due_[kLeaders] * (1 / from.capacity + 1 / to.capacity);
+  const double doubt = ahead > 0 && ahead < moved ? kDoubt : 0;
+  return size_of(amounts) * (relief(from, amounts, doubt) - burden(to, amounts, doubt) - threshold);
 }
 
 double Cluster::worth_at_most(const Place& from, const Place& to, const Amounts& amounts,
