@@ -47,7 +47,7 @@ class MergeTest : public KeyspacesTest {
     const auto done = [&answer] { return answer.find(" 200 ") != std::string::npos; };
     ASSERT_TRUE(run_until([&] {
       if (!done()) {
-        answer = post(1, path, body);
+        answer = post(machines_[1]->node != nullptr ? 1 : 0, path, body);
       }
       return done();
     })) << answer;
@@ -169,6 +169,37 @@ TEST_F(MergeTest, ACopyWhoseNeighbourIsGoneIsFetchedAnew) {
   EXPECT_TRUE(run_until([&] { return has_merged(lost); }, Duration::seconds(60)));
   EXPECT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));
   EXPECT_EQ(copy(lost, kLeft)->applied(), leading(kLeft)->applied());
+  expect_filled(lost, 17, kKeys);
+}
+
+// The copy of the middle shard here waits for ever for the last one. So it never hears that it was
+// cut shorter, and then merged itself: it reaches beyond the whole copy that replaces it.
+TEST_F(MergeTest, ACopyThatMissedASplitGivesWayToTheShardThatTookItsKeys) {
+  begin();
+  create(R"("name":"o","database":17,"partition":"range","split_at":["key3","key7"])");
+  fill(17, kKeys);
+  const auto ends_at = [](replica::Replica* replica, const char* upper) {
+    return replica != nullptr && replica->state_machine().bounds().has_value() &&
+           replica->state_machine().bounds()->upper == upper;
+  };
+  order("shard/merge", R"({"shard":3})");
+  ASSERT_TRUE(run_until([&] { return ends_at(leading(kRight), ""); }));
+  std::size_t lost = 0;
+  while (copy(lost, kRight)->leads() || leader() == lost) {
+    ASSERT_LT(++lost, 3U);
+  }
+  machines_[lost]->crash();  // before a checkpoint has the merge
+  run_until([] { return false; }, Duration::seconds(2));
+  order("shard/split", R"({"shard":3,"at":"key5"})");
+  ASSERT_TRUE(run_until([&] { return ends_at(leading(kRight), "key5"); }));
+  run_until([] { return false; }, Duration::seconds(2));
+  start(lost, options());
+  machines_[lost]->node->store()->delete_piece(model::ShardId(4));
+  order("shard/merge", R"({"shard":2})");
+  ASSERT_TRUE(run_until([&] { return ends_at(leading(kLeft), "key5"); }));
+  ASSERT_TRUE(ends_at(copy(lost, kRight), "key7"));
+  EXPECT_TRUE(run_until([&] { return ends_at(copy(lost, kLeft), "key5"); }));
+  EXPECT_TRUE(run_until([&] { return ends_at(copy(lost, model::ShardId(5)), ""); }));
   expect_filled(lost, 17, kKeys);
 }
 

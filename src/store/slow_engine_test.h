@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -26,6 +27,8 @@ class SlowEngine final : public port::Engine {
   void hold_flushes() { holds_ = true; }
   [[nodiscard]] std::size_t flushes_held() const { return held_.size(); }
   void stall(bool stalls) { stalls_ = stalls; }
+  // Snapshots do not go in; none: they do again.
+  void refuse_tables(std::optional<base::ErrorCode> error) { refusal_ = error; }
   // As after an error: what was not flushed counts as lost.
   void reopen() { ++reopened_; }
   // No value can be read any more, until everything is replaced. Whoever reads finds it out.
@@ -78,7 +81,8 @@ class SlowEngine final : public port::Engine {
   base::Status ingest_replacing(const std::vector<port::FamilyRange>& ranges,
                                 const std::vector<port::TableFile>& tables,
                                 port::WriteBatch& extra) override {
-    return engine_->ingest_replacing(ranges, tables, extra);
+    return refusal_.has_value() ? base::fail(*refusal_)
+                                : engine_->ingest_replacing(ranges, tables, extra);
   }
   void replace_all(std::vector<port::FamilyRange> ranges, std::vector<port::TableFile> tables,
                    OnFlushed on_done) override {
@@ -157,6 +161,7 @@ class SlowEngine final : public port::Engine {
 
   std::shared_ptr<Damage> damage_ = std::make_shared<Damage>();
   std::shared_ptr<int> under_way_ = std::make_shared<int>(0);
+  std::optional<base::ErrorCode> refusal_;
   bool holds_ = false;
   bool stalls_ = false;
   std::uint64_t reopened_ = 0;

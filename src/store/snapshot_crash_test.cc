@@ -120,6 +120,34 @@ TEST(SnapshotCrash, EveryDiskEventOfAnInstall) { enumerate(false); }
 
 TEST(SnapshotCrash, EveryDiskEventOfAnInstallOverAConflictingSuffix) { enumerate(true); }
 
+// Whether a follower goes on whose engine refuses its snapshot for so long.
+bool outlives(base::ErrorCode refusal, base::Duration time) {
+  model::NodeId node;
+  const std::unique_ptr<Cluster> cluster = follower_behind(false, node);
+  cluster->restart(node);
+  Process& process = *cluster->machine(node).process;
+  process.engine->refuse_tables(refusal);
+  cluster->run(time);
+  EXPECT_EQ(process.store->status().snapshots_installed, 0U);
+  if (cluster->replica(node)->status().stopped.has_value()) {
+    return false;
+  }
+  EXPECT_TRUE(cluster->put("meanwhile", "1"));
+  process.engine->refuse_tables(std::nullopt);
+  EXPECT_TRUE(cluster->run_until([&] { return cluster->converged(); })) << cluster->describe();
+  EXPECT_EQ(cluster->get(node, "meanwhile", replica::ReadKind::stale), "1");
+  return true;
+}
+
+TEST(SnapshotRefused, AFullDiskIsWaitedOut) {
+  EXPECT_TRUE(outlives(base::ErrorCode::disk_full, base::Duration::seconds(15)));
+}
+
+TEST(SnapshotRefused, AnEngineHasSomeSecondsToBeReopened) {
+  EXPECT_TRUE(outlives(base::ErrorCode::io_error, base::Duration::seconds(3)));
+  EXPECT_FALSE(outlives(base::ErrorCode::io_error, base::Duration::seconds(15)));
+}
+
 // The pure part: what a start makes of checkpoint and log.
 
 port::LogEntry entry(std::uint64_t index, std::uint64_t term) {

@@ -96,6 +96,8 @@ void Store::on_node_silent(model::NodeId node) { impl_->silence().on_silent(node
 
 void Store::on_node_heard(model::NodeId node) { impl_->silence().on_heard(node); }
 
+DiskUse Store::disk_use() const { return impl_->checkpoints().disk_use(); }
+
 StoreStatus Store::status() const { return impl_->status(); }
 
 }  // namespace ostraka::store

@@ -69,6 +69,7 @@ struct Options {
   // replays more, and the log takes more of the disk.
   std::uint64_t checkpoint_log_bytes = 48U << 20;
   base::Duration checkpoint_age = base::Duration::seconds(60);
+  // Longer: checkpoints and a filling disk are noticed later. Shorter: an idle node works more.
   base::Duration housekeeping_interval = base::Duration::milliseconds(500);
   // Behind the checkpoint this many entries are kept, unless they are larger than the history; as
   // many as were written with the last log_history_bytes, so that a member that was away for some
@@ -92,10 +93,14 @@ struct Options {
 
   // Folder inside the data directory for outgoing and incoming snapshots; emptied at start.
   std::string snapshot_folder = "snapshots";
+  // More of these four: copies are made sooner, and entries wait behind more bytes on their way.
   std::uint32_t snapshot_chunk_bytes = 256U << 10;
   std::uint32_t snapshot_window = 8;         // chunks sent and not acknowledged
   std::uint32_t snapshots_outgoing_max = 2;  // at a time, all shards
   std::uint32_t snapshots_incoming_max = 2;
+  // Of all that is sent to new copies of pieces, which no quorum waits for; 0 = no bound. Higher: a
+  // lost node is made good sooner, and clients share more of disk and network with it.
+  std::uint64_t copy_bytes_per_second = 32U << 20;
   // Without progress. Shorter than a pause of a slow disk: the snapshot begins anew each time.
   base::Duration snapshot_timeout = base::Duration::seconds(10);
   unsigned blocking_lane = 4;  // of Executor::run_blocking, for snapshot files; not the engine's
@@ -104,6 +109,12 @@ struct Options {
   std::uint64_t scrub_bytes_per_second = 4U << 20;
   base::Duration scrub_interval = base::Duration::seconds(86'400);  // from begin to begin
   unsigned scrub_lane = 3;
+};
+
+// Bytes; both 0 while they are not known.
+struct DiskUse {
+  std::uint64_t used = 0;  // by log and engine
+  std::uint64_t free = 0;
 };
 
 struct Environment {
@@ -132,6 +143,8 @@ class StoreListener {
   virtual void on_merge(model::ShardId /*shard*/, model::ShardId /*right*/) {}
   virtual void on_stopped(model::ShardId, const base::Error&) {}
   virtual void on_state_hash(model::ShardId, model::LogIndex, std::uint64_t) {}
+  // A snapshot cannot go into the engine now; it is tried again.
+  virtual void on_install_waits(model::ShardId, const base::Error&) {}
   // A checkpoint failed; proposals are refused once memory is short.
   virtual void on_checkpoint_failed(const base::Error&) {}
   // Stored data is damaged and is fetched again from the others; or all of it has been.
@@ -266,6 +279,7 @@ class Store final {
   void on_node_heard(model::NodeId node);
 
   [[nodiscard]] StoreStatus status() const;
+  [[nodiscard]] DiskUse disk_use() const;
 
  private:
   class Impl;

@@ -299,6 +299,8 @@ void Replica::Impl::compact_log(model::LogIndex upto) {
   // What is applied here may be missing at a quorum still, and whoever leads next may need it.
   upto = std::min(upto, parts_.protocol->trim_limit());
   const model::Term term = parts_.protocol->term_at(upto);
+  // A log that began without a term, or before a snapshot that is being installed, would not fit
+  // the state at the next start.
   if (upto.is_none() || term.is_none() || flags_.resetting_log || error_.has_value()) {
     return;
   }
@@ -573,6 +575,10 @@ void Replica::Impl::finish_reset() {
   flags_.stepping = true;
   step(protocol::SnapshotInstalled{meta});
   flags_.stepping = false;
+  // The engine has taken the snapshot. That it was reopened meanwhile is not told again.
+  if (std::exchange(flags_.engine_full, false)) {
+    settle_disk_full();
+  }
   apply_loop_.resume();
   drain();
   reads_.on_progress();

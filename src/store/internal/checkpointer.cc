@@ -183,6 +183,7 @@ void Checkpointer::watch_file_system(const port::EngineStats& stats) {
   if (!free.has_value()) {
     return;
   }
+  disk_use_ = {stats.disk_bytes + context_.environment().log.stats().live_bytes, *free};
   const std::uint64_t needed = space_.reserve + stats.memory_bytes;
   // A little more than was missing must have come back.
   const bool low =
@@ -220,8 +221,7 @@ bool Checkpointer::is_due(base::Instant now) {
     return true;
   }
   // What is removed from a full disk gives its room back behind a checkpoint only.
-  const bool is_short = space_.left != replica::Space::enough;
-  if (now - flushed_at_ < (is_short ? kShortAge : context_.options().checkpoint_age)) {
+  if (now - flushed_at_ < (lacks_room() ? kShortAge : context_.options().checkpoint_age)) {
     return false;
   }
   for (const auto& [id, shard] : shards_) {

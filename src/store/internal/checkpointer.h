@@ -60,6 +60,9 @@ class Checkpointer {
   // shards load it and replay the log behind it.
   void on_replaced(model::ShardId shard, model::LogIndex index);
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
+  // As of the last look at the file system.
+  [[nodiscard]] bool lacks_room() const { return space_.left != replica::Space::enough; }
+  [[nodiscard]] DiskUse disk_use() const { return disk_use_; }
 
  private:
   // Where the log of a shard was when so many bytes of log had been written.
@@ -132,6 +135,7 @@ class Checkpointer {
   std::unique_ptr<port::Timer> timer_;
   OnDone limited_;                      // of flush_until(), until it was called
   std::unique_ptr<port::Timer> limit_;  // when that is
+  DiskUse disk_use_;
   std::shared_ptr<bool> alive_;
 };
 

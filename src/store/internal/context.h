@@ -33,6 +33,8 @@ class Context {
   virtual void on_replaced(model::ShardId shard, model::LogIndex index) = 0;
   // The engine holds the state at `index` durably (an ingest needs no flush).
   virtual void on_installed(model::ShardId shard, model::LogIndex index) = 0;
+  // As StoreListener::on_install_waits().
+  virtual void on_install_waits(model::ShardId shard, const base::Error& reason) = 0;
   // Takes the shard out of everything; stopped. Null when it is not open here.
   [[nodiscard]] virtual std::unique_ptr<replica::Replica> close(model::ShardId shard) = 0;
   // As Store::delete_piece().

@@ -5,6 +5,7 @@
 #include "codec/configuration.h"
 #include "codec/directory.h"
 #include "store/internal/checkpointer.h"
+#include "store/internal/snapshot_bounds.h"
 
 #include <algorithm>
 #include <optional>
@@ -13,78 +14,13 @@
 #include <vector>
 
 namespace ostraka::store {
+namespace {
 
-// What the engine has of another shard, taken along into the one that replaces it.
-struct SnapshotReceiver::Kept {
-  model::ShardId shard;
-  model::LogIndex index;
-  std::vector<port::FamilyRange> ranges;
-};
+constexpr base::Duration kInstallAgain = base::Duration::milliseconds(500);
+// An engine that failed has ten seconds to be reopened, as for apply.
+constexpr int kFailedInstallsMax = 20;
 
-// What blocking jobs touch; jobs of the lane run one after the other. Shared with them: they may
-// outlive the transfer.
-struct SnapshotReceiver::Work {
-  port::Engine& engine;
-  port::FileSystem& files;
-  std::string parent;
-  std::string folder;
-  std::vector<port::TableFile> tables;
-  std::vector<port::FamilyRange> ranges;
-  std::unique_ptr<port::WriteBatch> extra;
-  std::unique_ptr<port::File> open_file;
-  base::Status status;
-  std::vector<Kept> kept;              // of the other shards, when everything is replaced
-  std::vector<model::ShardId> merged;  // closed, and to be deleted behind the installation
-  std::unique_ptr<port::EngineSnapshot> snapshot;
-
-  void note(base::Status result) {
-    if (status.has_value()) {
-      status = std::move(result);
-    }
-  }
-  void write(std::size_t file, std::uint64_t offset, base::ByteView bytes) {
-    if (status.has_value()) {
-      note(try_write(file, offset, bytes));
-    }
-  }
-  [[nodiscard]] base::Status try_write(std::size_t file, std::uint64_t offset,
-                                       base::ByteView bytes) {
-    if (open_file == nullptr) {
-      OSTRAKA_TRY(files.make_directory(folder));
-      OSTRAKA_ASSIGN(open_file, files.open(tables[file].path, port::OpenMode::create_new));
-    }
-    const base::ByteView pieces[] = {bytes};
-    OSTRAKA_TRY(open_file->write_at(offset, pieces));
-    if (offset + bytes.size() == tables[file].bytes) {
-      OSTRAKA_TRY(open_file->sync());
-      open_file.reset();
-    }
-    return {};
-  }
-  void export_kept() {
-    for (const Kept& each : kept) {
-      const std::string into = folder + "/kept-" + std::to_string(each.shard.value());
-      auto exported = engine.export_ranges(*snapshot, each.ranges, into);
-      if (!exported.has_value()) {
-        note(std::unexpected(std::move(exported).error()));
-        return;
-      }
-      for (port::TableFile& table : *exported) {
-        if (table.bytes > 0) {
-          tables.push_back(std::move(table));
-        }
-      }
-      ranges.insert(ranges.end(), each.ranges.begin(), each.ranges.end());
-    }
-  }
-  void seal() {
-    if (status.has_value()) {
-      note(files.make_directory(folder));
-      note(files.sync_directory(folder));
-      note(files.sync_directory(parent));
-    }
-  }
-};
+}  // namespace
 
 struct SnapshotReceiver::Incoming {
   enum class State : std::uint8_t { streaming, sealing, staged, installing };
@@ -95,15 +31,19 @@ struct SnapshotReceiver::Incoming {
   model::Term leader_term;
   protocol::SnapshotMeta meta;
   std::optional<model::ShardBounds> bounds;
-  std::shared_ptr<Work> work;
+  std::shared_ptr<StagedSnapshot> work;
   std::uint64_t next_sequence = 1;
   std::size_t file = 0;
   std::uint64_t offset = 0;
   std::uint64_t checksum = 0;
+  bool waits = false;  // the installation failed, and is tried again
+  int failures = 0;    // in a row, other than by a full disk
 };
 
 SnapshotReceiver::SnapshotReceiver(Context& context)
-    : context_(context), alive_(std::make_shared<bool>(true)) {}
+    : context_(context),
+      again_(context.environment().executor.make_timer([this] { try_again(); })),
+      alive_(std::make_shared<bool>(true)) {}
 
 SnapshotReceiver::~SnapshotReceiver() { *alive_ = false; }
 
@@ -161,59 +101,28 @@ bool SnapshotReceiver::is_installing(model::ShardId shard) const {
   return found != incoming_.end() && found->second->state == Incoming::State::installing;
 }
 
-// Of a piece the snapshot says what it holds: the copy here may not know it yet. What was split off
-// while this copy was away is no longer its own, and nobody else here has it: CopyKeeper of the
-// node begins no copy of keys that another one still holds.
-std::vector<port::FamilyRange> SnapshotReceiver::ranges_for(const Incoming& incoming,
-                                                            const kv::StateMachine& state) {
-  if (!incoming.bounds.has_value()) {
-    return state.ranges();
-  }
-  std::vector<port::FamilyRange> ranges = kv::ranges_of(incoming.shard, *incoming.bounds);
-  const std::optional<model::ShardBounds>& held = state.bounds();
-  const std::string& upper = incoming.bounds->upper;
-  if (held.has_value() && !upper.empty() && (held->upper.empty() || held->upper > upper)) {
-    model::ShardBounds lost = *held;
-    lost.lower = upper;
-    for (port::FamilyRange& range : kv::ranges_of(incoming.shard, lost)) {
-      if (range.family == port::Family::data || range.family == port::Family::history) {
-        ranges.push_back(std::move(range));
-      }
-    }
-  }
-  return ranges;
-}
-
-std::vector<model::ShardId> SnapshotReceiver::merged_by(const Incoming& incoming) const {
-  std::vector<model::ShardId> merged;
-  if (!incoming.bounds.has_value()) {
-    return merged;
-  }
-  for (const model::ShardId other : context_.shards()) {
-    const kv::StateMachine& state = context_.find(other)->state_machine();
-    const bool has_keys =
-        state.bounds().has_value() && !(state.freeze().has_value() && state.freeze()->absorbed);
-    if (other != incoming.shard && has_keys && model::overlap(*state.bounds(), *incoming.bounds)) {
-      merged.push_back(other);
-    }
-  }
-  return merged;
-}
-
-// What a shard has lost or gained since then raises its epoch, and that of whoever has the keys
-// now: an older state never replaces a newer one.
+// The keys of an installation that waits for room are spoken for: it would overwrite a newer copy.
 bool SnapshotReceiver::may_install(const Incoming& incoming) const {
-  const kv::StateMachine& own = context_.find(incoming.shard)->state_machine();
-  if (own.freeze().has_value() && own.freeze()->absorbed) {
-    return false;
-  }
-  return std::ranges::all_of(merged_by(incoming), [&](model::ShardId other) {
-    const model::ShardBounds& theirs = *context_.find(other)->state_machine().bounds();
-    return !context_.is_damaged() && theirs.epoch < incoming.bounds->epoch &&
-           theirs.lower > incoming.bounds->lower &&
-           (incoming.bounds->upper.empty() ||
-            (!theirs.upper.empty() && theirs.upper <= incoming.bounds->upper));
-  });
+  const auto is_in_the_way = [&incoming](const auto& each) {
+    const Incoming& other = *each.second;
+    return other.state == Incoming::State::installing && other.bounds.has_value() &&
+           (overlap(*other.bounds, *incoming.bounds) || !other.work->merged.empty());
+  };
+  return !incoming.bounds.has_value() || (may_replace(context_, incoming.shard, *incoming.bounds) &&
+                                          std::ranges::none_of(incoming_, is_in_the_way));
+}
+
+// Settles what is replaced, once for all attempts.
+void SnapshotReceiver::prepare(Incoming& incoming) {
+  incoming.state = Incoming::State::installing;
+  kv::StateMachine& state = context_.find(incoming.shard)->state_machine();
+  state.settle();
+  // Of a piece the snapshot says what it holds: the copy here may not know it yet.
+  Replaced replaced = incoming.bounds.has_value()
+                          ? replaced_by(context_, incoming.shard, *incoming.bounds)
+                          : Replaced{.ranges = state.ranges(), .merged = {}};
+  incoming.work->ranges = std::move(replaced.ranges);
+  incoming.work->merged = std::move(replaced.merged);
 }
 
 void SnapshotReceiver::install(model::ShardId shard, const protocol::SnapshotMeta& meta) {
@@ -224,7 +133,12 @@ void SnapshotReceiver::install(model::ShardId shard, const protocol::SnapshotMet
   OSTRAKA_ASSERT(incoming.meta.index == meta.index, "the snapshot that was staged");
   replica::Replica* replica = context_.find(shard);
   OSTRAKA_ASSERT(replica != nullptr, "the replica asks for it");
-  if (context_.is_damaged()) {
+  prepare(incoming);
+  try_to_install(incoming);
+}
+
+void SnapshotReceiver::try_to_install(Incoming& incoming) {
+  if (context_.is_damaged() && incoming.work->merged.empty()) {
     replace_all(incoming, Purpose::install);
     return;
   }
@@ -232,14 +146,9 @@ void SnapshotReceiver::install(model::ShardId shard, const protocol::SnapshotMet
 }
 
 void SnapshotReceiver::ingest(Incoming& incoming, Purpose purpose) {
-  incoming.state = Incoming::State::installing;
-  const std::shared_ptr<Work> work = incoming.work;
-  kv::StateMachine& state = context_.find(incoming.shard)->state_machine();
-  state.settle();
-  work->ranges = ranges_for(incoming, state);
+  const std::shared_ptr<StagedSnapshot> work = incoming.work;
   // The meta record lies in the shard's own ranges: the tables carry it.
   work->extra = context_.environment().engine.new_batch();
-  work->merged = merged_by(incoming);
   for (const model::ShardId merged : work->merged) {
     // Its group goes on without this copy, if it needs to go on at all.
     context_.close(merged).reset();
@@ -266,10 +175,12 @@ void SnapshotReceiver::discard(model::ShardId shard) {
     return;
   }
   if (context_.is_damaged() && repairs(*found->second)) {
+    prepare(*found->second);
     replace_all(*found->second, Purpose::repair);
     return;
   }
   if (context_.wants_snapshot(shard) && repairs(*found->second)) {
+    prepare(*found->second);
     ingest(*found->second, Purpose::repair);
     return;
   }
@@ -296,11 +207,7 @@ bool SnapshotReceiver::repairs(const Incoming& incoming) {
 // log, which is kept while data is damaged. When one of them cannot be read either, its own
 // snapshot has to come first.
 void SnapshotReceiver::replace_all(Incoming& incoming, Purpose purpose) {
-  incoming.state = Incoming::State::installing;
-  const std::shared_ptr<Work> work = incoming.work;
-  kv::StateMachine& state = context_.find(incoming.shard)->state_machine();
-  state.settle();
-  work->ranges = ranges_for(incoming, state);
+  const std::shared_ptr<StagedSnapshot> work = incoming.work;
   work->kept.clear();
   for (const model::ShardId other : context_.shards()) {
     if (other != incoming.shard) {
@@ -320,7 +227,8 @@ void SnapshotReceiver::replace_all(Incoming& incoming, Purpose purpose) {
       });
 }
 
-void SnapshotReceiver::replace_all_now(model::ShardId shard, const std::shared_ptr<Work>& work,
+void SnapshotReceiver::replace_all_now(model::ShardId shard,
+                                       const std::shared_ptr<StagedSnapshot>& work,
                                        Purpose purpose) {
   const auto end = [this, shard, work, purpose, alive = alive_](base::Status status) {
     work->note(std::move(status));
@@ -328,7 +236,7 @@ void SnapshotReceiver::replace_all_now(model::ShardId shard, const std::shared_p
       return;
     }
     if (work->status.has_value()) {
-      for (const Kept& kept : work->kept) {
+      for (const StagedSnapshot::Kept& kept : work->kept) {
         context_.checkpoints().on_kept(kept.shard, kept.index);
       }
     }
@@ -342,12 +250,22 @@ void SnapshotReceiver::replace_all_now(model::ShardId shard, const std::shared_p
     end({});
     return;
   }
-  context_.environment().engine.replace_all(work->ranges, work->tables, end);
+  std::vector<port::FamilyRange> ranges = work->ranges;
+  std::vector<port::TableFile> tables = work->tables;
+  for (const StagedSnapshot::Kept& kept : work->kept) {
+    ranges.insert(ranges.end(), kept.ranges.begin(), kept.ranges.end());
+    tables.insert(tables.end(), kept.tables.begin(), kept.tables.end());
+  }
+  context_.environment().engine.replace_all(std::move(ranges), std::move(tables), end);
 }
 
 void SnapshotReceiver::on_replaced(model::ShardId shard) {
   const auto found = incoming_.find(shard);
-  if (found == incoming_.end() || context_.find(shard) == nullptr) {
+  if (found == incoming_.end()) {
+    return;
+  }
+  if (context_.find(shard) == nullptr) {  // closed meanwhile: its deletion waits for this
+    drop(shard);
     return;
   }
   const Incoming& incoming = *found->second;
@@ -355,17 +273,8 @@ void SnapshotReceiver::on_replaced(model::ShardId shard) {
     refuse(shard, incoming.work->status.error().code);  // another one will be asked for
     return;
   }
-  ++installed_;
-  SnapshotReply answer;
-  answer.kind = ReplyKind::installed;
-  answer.transfer = incoming.transfer;
-  reply(incoming.from, shard, answer);
   const model::LogIndex index = incoming.meta.index;
-  const std::vector<model::ShardId> merged = std::move(incoming.work->merged);
-  drop(shard);
-  for (const model::ShardId other : merged) {
-    context_.delete_piece(other);
-  }
+  complete(incoming);
   context_.on_replaced(shard, index);
 }
 
@@ -414,18 +323,7 @@ void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const Sna
   incoming->bounds = std::move(bounds);
   const std::string& parent = context_.options().snapshot_folder;
   const std::string folder = parent + "/in-" + std::to_string(++last_folder_);
-  incoming->work = std::make_shared<Work>(Work{environment.engine,
-                                               environment.files,
-                                               parent,
-                                               folder,
-                                               {},
-                                               {},
-                                               nullptr,
-                                               nullptr,
-                                               {},
-                                               {},
-                                               {},
-                                               nullptr});
+  incoming->work = std::make_shared<StagedSnapshot>(environment, parent, folder);
   for (const SnapshotChunk::File& file : chunk.files) {
     const std::string name = folder + "/" + std::to_string(incoming->work->tables.size());
     incoming->work->tables.push_back({file.family, name, file.bytes});
@@ -443,7 +341,7 @@ void SnapshotReceiver::write_piece(Incoming& incoming, const SnapshotChunk& chun
     return;
   }
   incoming.checksum = base::hash64(chunk.bytes, incoming.checksum);
-  const std::shared_ptr<Work> work = incoming.work;
+  const std::shared_ptr<StagedSnapshot> work = incoming.work;
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane,
       [work, file = incoming.file, offset = incoming.offset, bytes = std::string(chunk.bytes)] {
@@ -468,7 +366,7 @@ void SnapshotReceiver::end(Incoming& incoming, const SnapshotChunk& chunk) {
     return;
   }
   incoming.state = Incoming::State::sealing;
-  const std::shared_ptr<Work> work = incoming.work;
+  const std::shared_ptr<StagedSnapshot> work = incoming.work;
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane, [work] { work->seal(); },
       [this, alive = alive_, shard = incoming.shard, transfer = incoming.transfer] {
@@ -525,7 +423,7 @@ void SnapshotReceiver::on_ingested(model::ShardId shard) {
     drop(shard);
     return;
   }
-  const Incoming& incoming = *found->second;
+  Incoming& incoming = *found->second;
   base::Status status = incoming.work->status;
   if (status.has_value()) {
     const base::Result<kv::AppliedState> state = replica->state_machine().load();
@@ -537,23 +435,64 @@ void SnapshotReceiver::on_ingested(model::ShardId shard) {
   }
   if (!status.has_value()) {
     const base::Error& reason = status.error();
-    refuse(shard, reason.code);
-    replica->fail(reason);
+    if (!waits_out(incoming, reason)) {
+      refuse(shard, reason.code);
+      replica->fail(reason);
+    }
     return;
   }
+  const protocol::SnapshotMeta meta = incoming.meta;
+  complete(incoming);
+  context_.on_installed(shard, meta.index);
+  replica->snapshot_installed(meta);
+}
+
+// The protocol has decided for the snapshot and cannot take that back. A full disk may last, and
+// must not end the node with all its other shards.
+bool SnapshotReceiver::waits_out(Incoming& incoming, const base::Error& error) {
+  const bool may_last =
+      error.code == base::ErrorCode::disk_full || error.code == base::ErrorCode::busy;
+  // An engine that cannot be reopened for want of room says no more than that it is closed.
+  incoming.failures = may_last || context_.checkpoints().lacks_room() ? 0 : incoming.failures + 1;
+  if (!may_last &&
+      (error.code != base::ErrorCode::io_error || incoming.failures > kFailedInstallsMax)) {
+    return false;
+  }
+  context_.on_install_waits(incoming.shard, error);
+  incoming.waits = true;
+  again_->arm(context_.environment().executor.now() + kInstallAgain);
+  return true;
+}
+
+void SnapshotReceiver::try_again() {
+  std::vector<model::ShardId> waiting;
+  for (const auto& [shard, incoming] : incoming_) {
+    if (std::exchange(incoming->waits, false)) {
+      waiting.push_back(shard);
+    }
+  }
+  for (const model::ShardId shard : waiting) {
+    Incoming& incoming = *incoming_.at(shard);
+    const bool is_in_engine = std::exchange(incoming.work->status, {}).has_value();
+    if (is_in_engine || context_.find(shard) == nullptr) {
+      on_ingested(shard);
+    } else {
+      try_to_install(incoming);
+    }
+  }
+}
+
+void SnapshotReceiver::complete(const Incoming& incoming) {
   ++installed_;
   SnapshotReply answer;
   answer.kind = ReplyKind::installed;
   answer.transfer = incoming.transfer;
-  reply(incoming.from, shard, answer);
-  const protocol::SnapshotMeta meta = incoming.meta;
+  reply(incoming.from, incoming.shard, answer);
   const std::vector<model::ShardId> merged = std::move(incoming.work->merged);
-  drop(shard);
+  drop(incoming.shard);
   for (const model::ShardId other : merged) {
     context_.delete_piece(other);
   }
-  context_.on_installed(shard, meta.index);
-  replica->snapshot_installed(meta);
 }
 
 void SnapshotReceiver::refuse(model::ShardId shard, base::ErrorCode code) {
@@ -569,7 +508,7 @@ void SnapshotReceiver::refuse(model::ShardId shard, base::ErrorCode code) {
 
 void SnapshotReceiver::drop(model::ShardId shard) {
   const auto found = incoming_.find(shard);
-  const std::shared_ptr<Work> work = found->second->work;
+  const std::shared_ptr<StagedSnapshot> work = found->second->work;
   incoming_.erase(found);
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane,

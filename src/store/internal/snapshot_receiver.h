@@ -12,6 +12,7 @@
 #include "protocol/core/message.h"
 #include "store/internal/context.h"
 #include "store/internal/snapshot_frame.h"
+#include "store/internal/staged_snapshot.h"
 
 #include <cstdint>
 #include <map>
@@ -41,8 +42,6 @@ class SnapshotReceiver {
 
  private:
   struct Incoming;
-  struct Work;
-  struct Kept;
 
   void begin(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk);
   void write_piece(Incoming& incoming, const SnapshotChunk& chunk);
@@ -51,18 +50,20 @@ class SnapshotReceiver {
   void on_staged(model::ShardId shard, std::uint64_t transfer);
   // Through the protocol, or beneath it (repair).
   enum class Purpose : std::uint8_t { install, repair };
+  void prepare(Incoming& incoming);
+  void try_to_install(Incoming& incoming);
   void ingest(Incoming& incoming, Purpose purpose);
   void replace_all(Incoming& incoming, Purpose purpose);
-  void replace_all_now(model::ShardId shard, const std::shared_ptr<Work>& work, Purpose purpose);
-  [[nodiscard]] static std::vector<port::FamilyRange> ranges_for(const Incoming& incoming,
-                                                                 const kv::StateMachine& state);
+  void replace_all_now(model::ShardId shard, const std::shared_ptr<StagedSnapshot>& work,
+                       Purpose purpose);
   [[nodiscard]] bool repairs(const Incoming& incoming);
-  // Copies here whose keys the snapshot brings: of shards that were merged while this node was
-  // away.
-  [[nodiscard]] std::vector<model::ShardId> merged_by(const Incoming& incoming) const;
   [[nodiscard]] bool may_install(const Incoming& incoming) const;
   void on_replaced(model::ShardId shard);
   void on_ingested(model::ShardId shard);
+  // False when the error is final.
+  [[nodiscard]] bool waits_out(Incoming& incoming, const base::Error& error);
+  void try_again();
+  void complete(const Incoming& incoming);
   void refuse(model::ShardId shard, base::ErrorCode code);
   void drop(model::ShardId shard);
   void reply(model::NodeId to, model::ShardId shard, const SnapshotReply& reply);
@@ -72,6 +73,7 @@ class SnapshotReceiver {
   std::map<model::ShardId, std::unique_ptr<Incoming>> incoming_;
   std::uint64_t last_folder_ = 0;
   std::uint64_t installed_ = 0;
+  std::unique_ptr<port::Timer> again_;
   std::shared_ptr<bool> alive_;
 };
 

@@ -86,6 +86,8 @@ struct SnapshotSender::Transfer {
   bool piece_ready = false;  // in work->piece
   bool end_sent = false;
   bool repairs = false;
+  bool is_paced = false;
+  std::optional<base::Instant> turn;  // of its next piece
   std::uint64_t next_sequence = 0;
   std::uint64_t acknowledged = 0;
   std::uint64_t checksum = 0;
@@ -220,6 +222,10 @@ void SnapshotSender::start(const Wanted& wanted) {
   // All of one moment: between two applies.
   transfer->meta = {state.applied(), state.applied_term(), state.configuration()};
   transfer->bounds = state.bounds();
+  const std::vector<model::Member>& learners = state.configuration()->learners;
+  transfer->is_paced =
+      state.bounds().has_value() && context_.options().copy_bytes_per_second != 0 &&
+      std::ranges::find(learners, transfer->to, &model::Member::id) != learners.end();
   transfer->leader_term = term;
   transfer->progress = environment.executor.now();
   transfer->work = std::make_shared<Work>(
@@ -286,9 +292,29 @@ void SnapshotSender::pump(Transfer& transfer) {
   }
   if (transfer.work->file == transfer.work->tables.size()) {
     send_pending(transfer);
-  } else {
+  } else if (!transfer.is_paced || has_turn(transfer)) {
     read_piece(transfer);
   }
+}
+
+// Each piece books the time that it takes, so transfers share the rate evenly. What was not used
+// while the timer slept may be made up for, and no more.
+bool SnapshotSender::has_turn(Transfer& transfer) {
+  const base::Instant now = context_.environment().executor.now();
+  if (!transfer.turn.has_value()) {
+    const Options& options = context_.options();
+    const Work& work = *transfer.work;
+    const std::uint64_t bytes = std::min<std::uint64_t>(work.tables[work.file].bytes - work.offset,
+                                                        options.snapshot_chunk_bytes);
+    transfer.turn = std::max(booked_until_, now - kTimerInterval);
+    booked_until_ = *transfer.turn + base::Duration::microseconds(static_cast<std::int64_t>(
+                                         bytes * 1'000'000 / options.copy_bytes_per_second));
+  }
+  if (now < *transfer.turn) {
+    return false;
+  }
+  transfer.turn.reset();
+  return true;
 }
 
 void SnapshotSender::read_piece(Transfer& transfer) {

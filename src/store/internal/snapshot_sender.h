@@ -56,6 +56,7 @@ class SnapshotSender {
   void start(const Wanted& wanted);
   void on_exported(std::uint64_t id);
   void pump(Transfer& transfer);
+  [[nodiscard]] bool has_turn(Transfer& transfer);
   void read_piece(Transfer& transfer);
   void on_piece(std::uint64_t id);
   void send_pending(Transfer& transfer);
@@ -67,6 +68,7 @@ class SnapshotSender {
   std::deque<Wanted> wanted_;
   std::uint64_t last_id_;
   std::uint64_t sent_ = 0;
+  base::Instant booked_until_;  // by the pieces of paced transfers
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_;
 };

@@ -389,6 +389,12 @@ void Store::Impl::on_installed(model::ShardId shard, model::LogIndex index) {
   repair_.end();  // a damaged engine was replaced as a whole
 }
 
+void Store::Impl::on_install_waits(model::ShardId shard, const base::Error& reason) {
+  if (listener_ != nullptr) {
+    listener_->on_install_waits(shard, reason);
+  }
+}
+
 void Store::Impl::on_replaced(model::ShardId shard, model::LogIndex index) {
   checkpointer_.on_replaced(shard, index);
   repair_.end();

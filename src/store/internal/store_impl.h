@@ -63,6 +63,7 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] Environment& environment() override { return environment_; }
   [[nodiscard]] const Options& options() const override { return options_; }
   [[nodiscard]] replica::Replica* find(model::ShardId shard) override;
+  void on_install_waits(model::ShardId shard, const base::Error& reason) override;
   void on_installed(model::ShardId shard, model::LogIndex index) override;
   void on_damage(const base::Error& damage) override { repair_.begin(damage); }
   [[nodiscard]] bool is_damaged() const override { return repair_.active(); }

@@ -1,0 +1,28 @@
+// What an incoming snapshot of a piece replaces: the shard may have been split and merged since the
+// copies here saw it last.
+//
+// Threads: one reactor. The shard is open here.
+#pragma once
+
+#include "model/ids.h"
+#include "model/shard.h"
+#include "port/engine.h"
+#include "store/internal/context.h"
+
+#include <vector>
+
+namespace ostraka::store {
+
+struct Replaced {
+  std::vector<port::FamilyRange> ranges;
+  // Other copies whose keys the snapshot brings: of shards that were merged meanwhile.
+  std::vector<model::ShardId> merged;
+};
+
+[[nodiscard]] Replaced replaced_by(Context& context, model::ShardId shard,
+                                   const model::ShardBounds& incoming);
+// False when anything of that is newer than the snapshot, or of a shard that still exists.
+[[nodiscard]] bool may_replace(Context& context, model::ShardId shard,
+                               const model::ShardBounds& incoming);
+
+}  // namespace ostraka::store

@@ -1,0 +1,62 @@
+#include "store/internal/staged_snapshot.h"
+
+#include <utility>
+
+namespace ostraka::store {
+
+StagedSnapshot::StagedSnapshot(Environment& environment, std::string above, std::string own_folder)
+    : engine(environment.engine),
+      files(environment.files),
+      parent(std::move(above)),
+      folder(std::move(own_folder)) {}
+
+void StagedSnapshot::note(base::Status result) {
+  if (status.has_value()) {
+    status = std::move(result);
+  }
+}
+
+void StagedSnapshot::write(std::size_t file, std::uint64_t offset, base::ByteView bytes) {
+  if (status.has_value()) {
+    note(try_write(file, offset, bytes));
+  }
+}
+
+base::Status StagedSnapshot::try_write(std::size_t file, std::uint64_t offset,
+                                       base::ByteView bytes) {
+  if (open_file == nullptr) {
+    OSTRAKA_TRY(files.make_directory(folder));
+    OSTRAKA_ASSIGN(open_file, files.open(tables[file].path, port::OpenMode::create_new));
+  }
+  const base::ByteView pieces[] = {bytes};
+  OSTRAKA_TRY(open_file->write_at(offset, pieces));
+  if (offset + bytes.size() == tables[file].bytes) {
+    OSTRAKA_TRY(open_file->sync());
+    open_file.reset();
+  }
+  return {};
+}
+
+void StagedSnapshot::seal() {
+  if (status.has_value()) {
+    note(files.make_directory(folder));
+    note(files.sync_directory(folder));
+    note(files.sync_directory(parent));
+  }
+}
+
+void StagedSnapshot::export_kept() {
+  for (Kept& each : kept) {
+    const std::string into = folder + "/kept-" + std::to_string(each.shard.value());
+    note(files.remove_tree(into));  // of an attempt before
+    auto exported = engine.export_ranges(*snapshot, each.ranges, into);
+    if (!exported.has_value()) {
+      note(std::unexpected(std::move(exported).error()));
+      return;
+    }
+    each.tables = *std::move(exported);
+    std::erase_if(each.tables, [](const port::TableFile& table) { return table.bytes == 0; });
+  }
+}
+
+}  // namespace ostraka::store

@@ -1,0 +1,53 @@
+// The files of an incoming snapshot, and all else that blocking jobs touch to install it.
+//
+// Ownership: shared with the jobs, which may outlive the transfer. Threads: jobs of one lane, one
+// after the other. Errors: the first one stays in `status`.
+#pragma once
+
+#include "base/result.h"
+#include "model/ids.h"
+#include "store/store.h"
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::store {
+
+struct StagedSnapshot {
+  // What the engine has of another shard, taken along into the one that replaces it.
+  struct Kept {
+    model::ShardId shard;
+    model::LogIndex index;
+    std::vector<port::FamilyRange> ranges;
+    std::vector<port::TableFile> tables = {};
+  };
+
+  StagedSnapshot(Environment& environment, std::string above, std::string own_folder);
+
+  void note(base::Status result);
+  void write(std::size_t file, std::uint64_t offset, base::ByteView bytes);
+  // Makes the folder durable.
+  void seal();
+  void export_kept();
+
+  port::Engine& engine;
+  port::FileSystem& files;
+  std::string parent;
+  std::string folder;
+  std::vector<port::TableFile> tables;
+  std::vector<port::FamilyRange> ranges;
+  std::unique_ptr<port::WriteBatch> extra;
+  std::unique_ptr<port::File> open_file;
+  base::Status status;
+  std::vector<Kept> kept;              // of the other shards, when everything is replaced
+  std::vector<model::ShardId> merged;  // closed, and to be deleted behind the installation
+  std::unique_ptr<port::EngineSnapshot> snapshot;
+
+ private:
+  [[nodiscard]] base::Status try_write(std::size_t file, std::uint64_t offset,
+                                       base::ByteView bytes);
+};
+
+}  // namespace ostraka::store
