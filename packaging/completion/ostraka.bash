@@ -13,7 +13,7 @@ _ostraka() {
   esac
   case $path in
     '') words='--help --version bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status version' ;;
-    'server') words='--aclfile --advertise --cache-mb --client-memory-mb --cluster --config --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --log-io --log-level --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-tls --requirepass --requirepass-file --scrub-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file' ;;
+    'server') words='--aclfile --advertise --cache-mb --client-memory-mb --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --log-io --log-level --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-tls --requirepass --requirepass-file --scrub-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
     'leader') words='--help transfer' ;;
@@ -23,10 +23,11 @@ _ostraka() {
     'member add') words='--address --cacert --cert --endpoint --help --json --key --name --password --password-file --peer --tls' ;;
     'member promote') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'member remove') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'node') words='--help drain label list undrain' ;;
-    'node list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
-    'node drain') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
+    'node') words='--help drain label list remove undrain' ;;
+    'node list') words='--cacert --cert --endpoint --help --json --key --load --password --password-file --tls' ;;
+    'node drain') words='--cacert --cert --endpoint --help --json --key --name --no-wait --password --password-file --tls' ;;
     'node undrain') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
+    'node remove') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
@@ -35,7 +36,7 @@ _ostraka() {
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace alter') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --split-bytes --split-ops --spread --tls' ;;
     'shard') words='--help list merge move recover split transfer' ;;
-    'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --password --password-file --tls' ;;
+    'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
     'shard merge') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
     'shard move') words='--cacert --cert --endpoint --force --from --help --json --key --no-wait --password --password-file --shard --tls --to' ;;

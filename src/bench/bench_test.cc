@@ -131,6 +131,21 @@ TEST(Balance, ChoosesOnlyWhatEveryClientReaches) {
 }
 
 // What broke with an endpoint is not counted against what it gets when it is back.
+TEST(Balance, ByLatencyTheSlowEndpointGetsLittle) {
+  LoadOptions options = balanced(1);
+  options.balance = base::ChoicePolicy::two_by_latency;
+  internal::Balance balance(options);
+  balance.connected(0);
+  balance.connected(1);
+  int slow = 0;
+  for (int i = 0; i < 200; ++i) {
+    const internal::Balance::Ticket ticket = balance.choose(0);
+    slow += ticket.endpoint == 0 ? 1 : 0;
+    balance.done(ticket, base::Duration::milliseconds(ticket.endpoint == 0 ? 50 : 1));
+  }
+  EXPECT_LT(slow, 40);
+}
+
 TEST(Balance, KnowsWhatIsInFlightAfterAnEndpointCameBack) {
   internal::Balance balance(balanced(1));
   balance.connected(0);

@@ -215,7 +215,9 @@ class Load final : public internal::ConnectionUser {
     client.slots[slot].busy = false;
     client.idle.push_back(slot);
     if (balance_.has_value()) {
-      balance_->done(client.slots[slot].ticket);
+      const std::uint64_t latency = now_ - std::min(now_, client.slots[slot].started);
+      balance_->done(client.slots[slot].ticket,
+                     base::Duration::nanoseconds(static_cast<std::int64_t>(latency)));
     }
   }
 

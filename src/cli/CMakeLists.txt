@@ -27,6 +27,7 @@ ostraka_module(
     internal/large_value.cc
     internal/nameless_file.cc
     internal/password_flags.cc
+    internal/placement_summary.cc
     internal/progress.cc
     internal/redis_client.cc
     internal/redis_flags.cc
@@ -41,6 +42,7 @@ ostraka_module(
     keyspace_commands.cc
     laboratory.cc
     manual_command.cc
+    node_command.cc
     numbers.cc
     program.cc
     recover_command.cc
@@ -65,6 +67,7 @@ ostraka_module(
     internal/large_value.h
     internal/nameless_file.h
     internal/password_flags.h
+    internal/placement_summary.h
     internal/progress.h
     internal/redis_client.h
     internal/redis_flags.h

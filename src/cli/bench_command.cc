@@ -173,13 +173,14 @@ bool choose_distribution(BenchArguments& arguments) {
 }
 
 using base::ChoicePolicy;
-constexpr std::array<std::pair<std::string_view, ChoicePolicy>, 6> kPolicies{{
+constexpr std::array<std::pair<std::string_view, ChoicePolicy>, 7> kPolicies{{
     {"round-robin", ChoicePolicy::round_robin},
     {"weighted", ChoicePolicy::weighted_round_robin},
     {"random", ChoicePolicy::random},
     {"least-connections", ChoicePolicy::least_connections},
     {"weighted-least-connections", ChoicePolicy::weighted_least_connections},
     {"source", ChoicePolicy::source_hash},
+    {"latency", ChoicePolicy::two_by_latency},
 }};
 
 bool choose_balance(BenchArguments& arguments) {
@@ -277,7 +278,7 @@ base::Status read_bench_arguments(BenchArguments& arguments) {
   if (!choose_balance(arguments)) {
     return wrong("--balance '" + arguments.balance +
                  "' is unknown; known: round-robin, weighted, random, least-connections, "
-                 "weighted-least-connections, source");
+                 "weighted-least-connections, source, latency");
   }
   if (!choose_weights(arguments)) {
     return wrong(
@@ -416,10 +417,11 @@ class BenchCommand final : public Command {
     app.add_option("--db", arguments_.load.database, "Database or keyspace: its number for SELECT")
         ->check(zero_or_more())
         ->capture_default_str();
-    app.add_option("--balance", arguments_.balance,
-                   "Connect each client to all endpoints and send each request to one by this "
-                   "policy: round-robin, weighted, random, least-connections, "
-                   "weighted-least-connections, source (default: a client stays with one)");
+    app.add_option(
+        "--balance", arguments_.balance,
+        "Connect each client to all endpoints and send each request to one by this "
+        "policy: round-robin, weighted, random, least-connections, "
+        "weighted-least-connections, source, latency (default: a client stays with one)");
     app.add_option("--weights", arguments_.weights,
                    "Of the endpoints, for the weighted policies: 3,1,1");
   }

@@ -62,6 +62,7 @@ TEST(BenchArguments, AWeightedBalanceTakesAWeightForEachEndpoint) {
   };
   EXPECT_FALSE(read("", "").value().balance.has_value());
   EXPECT_EQ(read("source", "").value().balance, base::ChoicePolicy::source_hash);
+  EXPECT_EQ(read("latency", "").value().balance, base::ChoicePolicy::two_by_latency);
   const auto weighted = read("weighted-least-connections", "3,1,2");
   ASSERT_TRUE(weighted.has_value());
   EXPECT_EQ(weighted->balance, base::ChoicePolicy::weighted_least_connections);

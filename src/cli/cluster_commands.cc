@@ -1,6 +1,7 @@
 // status, leader, member: over HTTP to any node.
 #include "cli/commands.h"
 #include "cli/internal/admin_client.h"
+#include "cli/internal/placement_summary.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -38,7 +39,8 @@ std::string version_text(const Json& status) {
 class StatusCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("status", "Show the nodes of a cluster");
+    CLI::App* app =
+        root.add_subcommand("status", "Show the nodes of a cluster, and how its shards are");
     endpoint_.declare(*app);
     app->footer(
         "Exit codes: 0 answered, 3 no server answered.\n"
@@ -50,7 +52,12 @@ class StatusCommand final : public Command {
     if (const int code = ask(endpoint_, {.path = "/status"}, status); code != kExitOk) {
       return code;
     }
+    const Json placement = placement_of(status);
+    const std::string summary = placement_summary(placement);
     if (endpoint_.json) {
+      if (!summary.empty()) {
+        status["placement"] = placement;
+      }
       fmt::print("{}\n", status.dump());
       return kExitOk;
     }
@@ -61,10 +68,18 @@ class StatusCommand final : public Command {
     }
     print_table(status["nodes"], {"name", "role", "term", "commit", "applied", "lag", "lease",
                                   "disk", "version", "reachable", "redis", "http", "peer"});
+    fmt::print("{}", summary);
     return kExitOk;
   }
 
  private:
+  // Only a leader knows it. The nodes are shown all the same, and most needed, when none answers.
+  [[nodiscard]] Json placement_of(const Json& status) const {
+    const bool can_ask =
+        cell(status, "leader") != "-" && status.value("cluster_version", Json(1)) >= 2;
+    return can_ask ? ask_quietly(endpoint_, {.path = "/admin/nodes"}).json : Json();
+  }
+
   AdminEndpoint endpoint_;
 };
 

@@ -1,5 +1,4 @@
-// keyspace, shard, node: keyspaces that are cut into shards, and who holds them; over HTTP to any
-// node.
+// keyspace, shard: keyspaces that are cut into shards; over HTTP to any node.
 #include "cli/commands.h"
 #include "cli/internal/admin_client.h"
 #include "cli/internal/keyspace_changes.h"
@@ -10,8 +9,10 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <iostream>
 #include <optional>
 #include <string>
@@ -27,32 +28,9 @@ using Json = nlohmann::ordered_json;
 constexpr const char* kExitCodes =
     "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n";
 
-// What an operator has to know at once; empty when there are no keyspaces.
-std::string summary_of(const Json& answer) {
-  const auto number = [&answer](const char* key) {
-    const auto at = answer.find(key);
-    return at != answer.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
-  };
-  if (number("shards") == 0) {
-    return {};
-  }
-  std::string text = fmt::format("shards: {}", number("shards"));
-  for (const auto& [key, meaning] : {std::pair{"without_leader", "without leader"},
-                                     {"under_replicated", "with too few copies"},
-                                     {"copying", "being copied"}}) {
-    if (number(key) != 0) {
-      text += fmt::format(", {} {}", number(key), meaning);
-    }
-  }
-  for (const Json& lack : answer.value("shortcomings", Json::array())) {
-    text += "\n" + (lack.is_string() ? lack.get<std::string>() : lack.dump());
-  }
-  return text + "\n";
-}
-
 int show_list(const AdminEndpoint& endpoint, const char* what,
-              const std::vector<const char*>& columns, const std::string& only_key = {},
-              const std::string& only = {}) {
+              const std::vector<const char*>& columns,
+              const std::function<bool(const Json&)>& is_shown = {}) {
   Json answer;
   if (const int code = ask(endpoint, {.path = std::string("/admin/") + what}, answer);
       code != kExitOk) {
@@ -60,7 +38,7 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
   }
   Json rows = Json::array();
   for (const Json& row : answer.value(what, Json::array())) {
-    if (only.empty() || cell(row, only_key.c_str()) == only) {
+    if (!is_shown || is_shown(row)) {
       rows.push_back(row);
     }
   }
@@ -68,7 +46,6 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
     fmt::print("{}\n", Json{{what, rows}}.dump());
   } else {
     print_table(flat(std::move(rows)), columns);
-    fmt::print("{}", summary_of(answer));
   }
   return kExitOk;
 }
@@ -127,7 +104,8 @@ class KeyspaceCommand final : public Command {
     create_->add_option("--shards", shards_, "Slots: how many shards at first (two for each node)");
     create_->add_option("--split-at", split_at_, "Range: keys at which it is cut at first")
         ->delimiter(',');
-    create_->add_option("--spread", spread_, "Labels that differ between copies, as zone,host")
+    create_
+        ->add_option("--spread", spread_, "Labels that differ between copies, beside host (zone)")
         ->delimiter(',');
     create_
         ->add_option("--split-bytes", split_bytes_,
@@ -229,6 +207,7 @@ class ShardCommand final : public Command {
     app->require_subcommand(1);
     list_ = app->add_subcommand("list", "Show what each holds, who leads and who copies");
     list_->add_option("--keyspace", keyspace_, "Of this keyspace only");
+    list_->add_option("--node", node_, "Only those of which this node has a copy");
     list_->footer("Example: ostraka shard list --keyspace sessions");
     split_ = app->add_subcommand("split", "Cut one in two while it serves");
     split_->add_option("shard,--shard", shard_, "Its number")->required();
@@ -251,10 +230,10 @@ class ShardCommand final : public Command {
   }
   int run() override {
     if (list_->parsed()) {
-      return show_list(
-          endpoint_, "shards",
-          {"id", "keyspace", "range", "epoch", "leader", "copies", "operations", "bytes", "doing"},
-          "keyspace", keyspace_);
+      return show_list(endpoint_, "shards",
+                       {"id", "keyspace", "range", "epoch", "leader", "copies", "operations",
+                        "bytes", "hot_key", "doing"},
+                       [this](const Json& row) { return is_asked_for(row); });
     }
     if (moves_.parsed()) {
       return moves_.run();
@@ -280,6 +259,12 @@ class ShardCommand final : public Command {
   }
 
  private:
+  [[nodiscard]] bool is_asked_for(const Json& shard) const {
+    const Json copies = shard.value("copies", Json::array());
+    return (keyspace_.empty() || cell(shard, "keyspace") == keyspace_) &&
+           (node_.empty() || std::find(copies.begin(), copies.end(), Json(node_)) != copies.end());
+  }
+
   int merge() {
     Json answer;
     const int code = ask(
@@ -296,6 +281,7 @@ class ShardCommand final : public Command {
 
   AdminEndpoint endpoint_;
   std::string keyspace_;
+  std::string node_;
   std::uint64_t shard_ = 0;
   std::string at_;
   ShardMoves moves_;
@@ -305,79 +291,9 @@ class ShardCommand final : public Command {
   CLI::App* merge_ = nullptr;
 };
 
-class NodeCommand final : public Command {
- public:
-  CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("node", "Nodes as holders of shards");
-    app->require_subcommand(1);
-    list_ = app->add_subcommand("list", "Show how many copies and leaderships each has");
-    drain_ = app->add_subcommand("drain", "Move every copy away from a node, while it serves");
-    undrain_ = app->add_subcommand("undrain", "Let a drained node take shards again");
-    label_ = app->add_subcommand("label", "Say where a node stands, as zone=a host=m7");
-    for (CLI::App* each : {list_, drain_, undrain_, label_}) {
-      endpoint_.declare(*each);
-    }
-    for (CLI::App* each : {drain_, undrain_, label_}) {
-      each->add_option("name,--name", name_, "Name of the node")->required();
-    }
-    label_->add_option("labels", labels_, "LABEL=VALUE …; they replace those it had");
-    list_->footer("Example: ostraka node list");
-    drain_->footer("Example: ostraka node drain n2; 'ostraka node list' shows what is left");
-    undrain_->footer("Example: ostraka node undrain n2");
-    label_->footer("Example: ostraka node label n2 zone=a host=m7");
-    app->footer(std::string(kExitCodes) +
-                "Examples:\n  ostraka node list\n  ostraka node drain n2\n"
-                "  ostraka node label n2 zone=a host=m7");
-    return app;
-  }
-  int run() override {
-    if (list_->parsed()) {
-      return show_list(endpoint_, "nodes",
-                       {"name", "copies", "leads", "operations", "draining", "labels"});
-    }
-    Json body{{"name", name_}};
-    if (label_->parsed()) {
-      Json labels = Json::object();
-      for (const std::string& label : labels_) {
-        const std::size_t equals = label.find('=');
-        if (equals == 0 || equals == std::string::npos) {
-          complain("'" + label + "' is not LABEL=VALUE");
-          return kExitUsage;
-        }
-        labels[label.substr(0, equals)] = label.substr(equals + 1);
-      }
-      body["labels"] = std::move(labels);
-    } else {
-      body["draining"] = drain_->parsed();
-    }
-    Json answer;
-    const int code = ask(endpoint_,
-                         {.method = "POST",
-                          .path = "/admin/node/change",
-                          .body = body.dump(-1, ' ', false, Json::error_handler_t::replace)},
-                         answer);
-    if (code == kExitOk && endpoint_.json) {
-      fmt::print("{}\n", answer.dump());
-    } else if (code == kExitOk) {
-      print_table(flat(Json::array({answer})), {"name", "draining", "labels"});
-    }
-    return code;
-  }
-
- private:
-  AdminEndpoint endpoint_;
-  std::string name_;
-  std::vector<std::string> labels_;
-  CLI::App* list_ = nullptr;
-  CLI::App* drain_ = nullptr;
-  CLI::App* undrain_ = nullptr;
-  CLI::App* label_ = nullptr;
-};
-
 }  // namespace
 
 std::unique_ptr<Command> make_keyspace_command() { return std::make_unique<KeyspaceCommand>(); }
 std::unique_ptr<Command> make_shard_command() { return std::make_unique<ShardCommand>(); }
-std::unique_ptr<Command> make_node_command() { return std::make_unique<NodeCommand>(); }
 
 }  // namespace ostraka::cli

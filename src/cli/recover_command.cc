@@ -56,7 +56,7 @@ void print_losses(const node::SurvivorReport& report) {
   fmt::print("What the others acknowledged without this node is lost.\n");
 }
 
-void print_report(const node::SurvivorReport& report) {
+void print_survivor(const node::SurvivorReport& report) {
   fmt::print("node '{}' of cluster {:016x}, replication engine {}\n", report.name,
              report.cluster.value(), report.engine);
   if (report.applied) {
@@ -97,7 +97,7 @@ class RecoverCommand final : public Command {
     const base::Result<bool> done =
         server::recover(options_, [this](const node::SurvivorReport& report) {
           name_ = report.name;
-          print_report(report);
+          print_survivor(report);
           return agrees();
         });
     if (!done.has_value()) {

@@ -68,6 +68,14 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
   out.append(key);
 }
 
+base::ByteView cut_before(model::Partition partition, base::ByteView position) {
+  if (partition == model::Partition::slots) {
+    return position.substr(0, kSlotBytes);
+  }
+  const base::ByteView tag = leading_tag(position);
+  return tag.empty() ? position : tag;
+}
+
 bool stay_together(model::Partition partition, base::ByteView a, base::ByteView b) {
   switch (partition) {
     case model::Partition::whole:

@@ -32,5 +32,7 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
 // Whether a write to both keys is atomic wherever the keyspace is cut: the same slot; of `range`
 // the same key, or both begin with the same {tag}.
 [[nodiscard]] bool stay_together(model::Partition partition, base::ByteView a, base::ByteView b);
+// The nearest place at or before a position where a cut parts no such keys.
+[[nodiscard]] base::ByteView cut_before(model::Partition partition, base::ByteView position);
 
 }  // namespace ostraka::codec

@@ -31,7 +31,10 @@ ostraka_module(
     internal/merger.cc
     internal/node_context.cc
     internal/node_impl.cc
+    internal/node_report.cc
+    internal/node_reports.cc
     internal/node_status.cc
+    internal/node_view.cc
     internal/origin.cc
     internal/peer_watch.cc
     internal/piece_versions.cc
@@ -87,7 +90,10 @@ ostraka_module(
     internal/merger.h
     internal/node_context.h
     internal/node_impl.h
+    internal/node_report.h
+    internal/node_reports.h
     internal/node_status.h
+    internal/node_view.h
     internal/origin.h
     internal/peer_watch.h
     internal/piece_versions.h
@@ -131,6 +137,7 @@ ostraka_module(
     node_test.cc
     node_world_test.h
     peer_watch_test.cc
+    placing_test.cc
     read_spread_test.cc
     shard_faults_test.cc
     shard_faults_test.h

@@ -138,4 +138,20 @@ std::vector<model::Member> all_members(const model::Configuration& configuration
   return out;
 }
 
+base::Result<double> capacity_in(const std::map<std::string, std::string>& labels) {
+  const auto label = labels.find("capacity");
+  if (label == labels.end()) {
+    return 1;
+  }
+  const std::string& text = label->second;
+  double capacity = 0;
+  const char* const end = text.data() + text.size();
+  if (std::from_chars(text.data(), end, capacity).ptr == end && capacity >= 0.01 &&
+      capacity <= 1000) {
+    return capacity;
+  }
+  return base::fail(base::ErrorCode::invalid_argument,
+                    "the label 'capacity' must be a number from 0.01 to 1000");
+}
+
 }  // namespace ostraka::node

@@ -8,6 +8,7 @@
 #include "model/ids.h"
 #include "model/membership.h"
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,5 +46,9 @@ struct InitialMember {
 
 // Voters, outgoing voters and learners, each once, sorted by id.
 [[nodiscard]] std::vector<model::Member> all_members(const model::Configuration& configuration);
+
+// The label `capacity`: a node's share of the shards, beside others; 1 without it.
+// Errors: invalid_argument.
+[[nodiscard]] base::Result<double> capacity_in(const std::map<std::string, std::string>& labels);
 
 }  // namespace ostraka::node

@@ -46,6 +46,8 @@ class ProcessInfo {
   ProcessInfo& operator=(const ProcessInfo&) = delete;
   virtual ~ProcessInfo() = default;
   [[nodiscard]] virtual ProcessUsage sample() = 0;
+  // Memory and processor time at least: to count open files takes long with many clients.
+  [[nodiscard]] virtual ProcessUsage sample_load() { return sample(); }
   // What the machine itself adds to /metrics (docs/metrics.md): its event loops.
   virtual void append_metrics(base::MetricsText& out) { static_cast<void>(out); }
 };

@@ -131,6 +131,19 @@ TEST_F(GapTest, ASplitUnderLoadIsHardlyNoticed) {
   }
 }
 
+TEST_F(GapTest, AMergeUnderLoadIsHardlyNoticed) {
+  start_cluster();
+  const auto upper = [this] { return find(0, model::ShardId(2))->state_machine().bounds()->upper; };
+  post(0, "shard/split", R"({"shard":2,"at":"key15"})");
+  pass(Duration::milliseconds(400));
+  ASSERT_EQ(upper(), "key15");
+  post(0, "shard/merge", R"({"shard":2})");
+  ASSERT_TRUE(run_until([&] { return upper().empty(); }));
+  pass(Duration::milliseconds(100));
+  const Duration gap = longest_gap();
+  EXPECT_LE(gap, kGapMax) << gap.as_microseconds();
+}
+
 TEST_F(GapTest, AnotherLeaderUnderLoadIsHardlyNoticed) {
   start_cluster();
   for (std::size_t round = 0; round < 6; ++round) {

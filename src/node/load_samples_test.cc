@@ -43,6 +43,29 @@ TEST(LoadSample, OneHotKeyCannotBeCut) {
   EXPECT_FALSE(sample.middle(all(Partition::range)).has_value());
 }
 
+TEST(LoadSample, AHotKeyIsNamedAndItsShardIsCutForItsSizeOnly) {
+  LoadSample sample;
+  for (char key = 'a'; key < 'p'; ++key) {
+    sample.note_key(std::string(1, key), Partition::range);
+    ask(sample, std::string(1, key), Partition::range, 5);
+  }
+  EXPECT_EQ(sample.hot_key(all(Partition::range)), std::nullopt);
+  ask(sample, "hot", Partition::range, 120);
+  EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
+  EXPECT_EQ(sample.cut(all(Partition::range), /*is_large=*/false), std::nullopt);
+  EXPECT_EQ(sample.cut(all(Partition::range), /*is_large=*/true), "h");
+}
+
+TEST(LoadSample, AHotTagIsNamed) {
+  for (const Partition partition : {Partition::range, Partition::slots}) {
+    LoadSample sample;
+    for (int i = 0; i < 70; ++i) {
+      ask(sample, "{user7}" + std::to_string(i), partition, 1);
+    }
+    EXPECT_EQ(sample.hot_key(all(partition)), "{user7}*");
+  }
+}
+
 TEST(LoadSample, AShardThatNobodyAsksIsCutByItsKeys) {
   LoadSample sample;
   for (int i = 0; i < 15; ++i) {

@@ -5,6 +5,7 @@
 #include "base/inverse_test.h"
 #include "base/one_of_test.h"
 #include "node/internal/admin_frame.h"
+#include "node/internal/node_report.h"
 #include "node/internal/node_status.h"
 #include "node/internal/origin.h"
 #include "sim_ports/sim_disk.h"
@@ -27,6 +28,7 @@ void comes_back(base::ByteView input, Decode decode) {
 
 void request(base::ByteView input) { comes_back(input, node::decode_admin_request); }
 void reply(base::ByteView input) { comes_back(input, node::decode_admin_reply); }
+void report(base::ByteView input) { comes_back(input, node::decode_node_report); }
 void join_reply(base::ByteView input) { comes_back(input, node::decode_join_reply); }
 
 // Names and statuses come from peers.
@@ -72,5 +74,5 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   return base::testing::run_one_of(data, size,
-                                   {request, reply, join_reply, status, raw_file, file});
+                                   {request, reply, join_reply, status, raw_file, file, report});
 }

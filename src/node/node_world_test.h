@@ -97,6 +97,9 @@ struct Machine : NodeListener {
     options.redis_listen = name + ":6";
     options.http_listen = name + ":8";
     options.seed = seed;
+    // The simulated disk is memory: to fill spare segments of 64 MiB would be most of a test.
+    options.wal.segment_bytes = 256U << 10;
+    options.wal.initial_segment_bytes = 64U << 10;
     node =
         std::make_unique<Node>(Environment{.executor = *executor,
                                            .network = *network,

@@ -111,6 +111,7 @@ struct PeerConnectionStatus {
   model::ClusterVersion knows;  // the highest cluster version, as announced; none: not connected
   std::size_t queued_bytes = 0;
   base::Duration round_trip;
+  std::uint64_t sent_bytes = 0;  // over the present connections
 };
 
 class Transport {

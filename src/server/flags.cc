@@ -189,6 +189,7 @@ base::Result<base::Duration> parse_silence(std::string_view text) {
 base::Status settle_placement(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.labels, parse_pairs("label", flags.label.value_or(""),
                                          "LABEL=VALUE (example: zone=a,host=m7)"));
+  OSTRAKA_TRY(node::capacity_in(out.labels));
   OSTRAKA_ASSIGN(out.redis_cluster,
                  parse_pairs("redis-cluster", flags.redis_cluster.value_or(""),
                              "KEYSPACE=HOST:PORT (example: sessions=127.0.0.1:6380)"));
@@ -208,6 +209,7 @@ base::Status settle_amounts(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.client_memory_bytes,
                  mebibytes("client-memory-mb", flags.client_memory_mb, 256, 1 << 20));
   OSTRAKA_ASSIGN(out.scrub_bytes, mebibytes("scrub-mb", flags.scrub_mb, 0, 1 << 10));
+  OSTRAKA_ASSIGN(out.copy_bytes, mebibytes("copy-mb", flags.copy_mb, 0, 1 << 14));
   OSTRAKA_ASSIGN(out.raise_version_after, parse_patience(flags.raise_version_after.value_or("60")));
   return settle_placement(flags, out);
 }
@@ -308,6 +310,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.cache_mb, given.cache_mb);
   take(out.client_memory_mb, given.client_memory_mb);
   take(out.scrub_mb, given.scrub_mb);
+  take(out.copy_mb, given.copy_mb);
   take(out.raise_version_after, given.raise_version_after);
   take(out.label, given.label);
   take(out.dead_after, given.dead_after);
@@ -337,6 +340,7 @@ base::Result<Settings> settle(const Flags& flags) {
                .cache_bytes = {},
                .client_memory_bytes = {},
                .scrub_bytes = {},
+               .copy_bytes = {},
                .raise_version_after = {},
                .labels = {},
                .dead_after = {},

@@ -47,6 +47,7 @@ struct Flags {
   std::optional<std::int64_t> cache_mb = {};
   std::optional<std::int64_t> client_memory_mb = {};
   std::optional<std::int64_t> scrub_mb = {};
+  std::optional<std::int64_t> copy_mb = {};
   std::optional<std::string> raise_version_after = {};  // minutes, or never
   std::optional<std::string> label = {};                // LABEL=VALUE,…
   std::optional<std::string> dead_after = {};           // seconds, or as 30s, 5m
@@ -98,6 +99,8 @@ struct Settings {
   std::optional<std::size_t> client_memory_bytes;  // for half-done work; absent = the default
   // Stored data that is read in a second to find damage; absent = the default, 0 = none.
   std::optional<std::size_t> scrub_bytes;
+  // Sent in a second to new copies of shards; absent = the default, 0 = no bound.
+  std::optional<std::size_t> copy_bytes;
   std::optional<base::Duration> raise_version_after;  // absent = never
   std::map<std::string, std::string> labels;
   std::optional<base::Duration> dead_after;  // absent = the default

@@ -64,6 +64,9 @@ TEST(Flags, TheCacheIsGivenInMebibytesAndHasADefault) {
   EXPECT_EQ(settle({.cache_mb = 0})->cache_bytes, 0U);
   EXPECT_EQ(settle({})->cache_bytes, std::nullopt);
   EXPECT_NE(refusal({.scrub_mb = 1025}).find("--scrub-mb 1025: from 0 to 1024"), std::string::npos);
+  EXPECT_NE(refusal({.copy_mb = -1}).find("--copy-mb -1: from 0 to 16384"), std::string::npos);
+  EXPECT_NE(refusal({.label = "capacity=big"}).find("must be a number"), std::string::npos);
+  EXPECT_EQ(settle({.copy_mb = 3})->copy_bytes, 3U << 20U);
   EXPECT_EQ(settle({.scrub_mb = 0})->scrub_bytes, 0U);
 }
 

@@ -245,6 +245,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets) {
   out.state.cache_bytes = settings.cache_bytes.value_or(out.state.cache_bytes);
   out.store.scrub_bytes_per_second =
       settings.scrub_bytes.value_or(out.store.scrub_bytes_per_second);
+  out.store.copy_bytes_per_second = settings.copy_bytes.value_or(out.store.copy_bytes_per_second);
   return out;
 }
 

@@ -35,6 +35,8 @@ ostraka_process_test(membership)
 ostraka_process_test(keyspaces)
 ostraka_process_test(shards)
 ostraka_process_test(merge)
+ostraka_process_test(hot)
+ostraka_process_test(thousand_shards)
 ostraka_process_test(collections)
 ostraka_process_test(scripts)
 ostraka_process_test(users)
@@ -54,6 +56,11 @@ if(TEST process.expiry)
 endif()
 ostraka_process_test(addresses)
 ostraka_process_test(operator)
+
+if(TEST process.smoke)
+  add_test(NAME process.demo COMMAND ostraka demo)
+  set_tests_properties(process.demo PROPERTIES LABELS process TIMEOUT 180)
+endif()
 
 # Faults on real servers under load; each judges the history that its clients recorded. Longer:
 # OSTRAKA_PROCESS_SECONDS; the same choices again: OSTRAKA_SEED.
@@ -112,7 +119,7 @@ ostraka_process_engine_test(upgrade)
 # These fill disks and load the machine: a stage of their own, one for each processor at a time.
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption lost_tail unfit_leader
-    released_data upgrade upgrade.multi-paxos upgrade.zab)
+    thousand_shards released_data upgrade upgrade.multi-paxos upgrade.zab)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()

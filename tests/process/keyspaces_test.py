@@ -1,6 +1,6 @@
 """Keyspaces that are cut into shards, while they are written through every node: two nodes enter,
-one is lost and given up, one is drained, and the lost one comes back. Every acknowledged write is
-read back from each node."""
+one is lost and given up, one is drained and removed, and the lost one comes back. Every
+acknowledged write is read back from each node."""
 
 import json
 import random
@@ -8,6 +8,7 @@ import sys
 import threading
 
 from harness import Cluster, RedisError, wait_until
+from shards_test import ostraka
 from workload import seeded
 
 KEYSPACES = {17: "orders", 18: "sessions"}
@@ -137,9 +138,9 @@ def main():
             print_balance(first, "n2 lost for good")
             writers.wait_for_progress()
 
-            status, body = first.post("/admin/node/change", {"name": "n3", "draining": True})
-            assert status == 200, body
-            wait_until(lambda: is_whole(first, {"n2", "n3"}), 90, "n3 is drained")
+            assert "copies left on n3: 0" in ostraka(first, "node", "drain", "n3")
+            assert "sessions" not in ostraka(first, "shard", "list", "--node", "n3")
+            assert "sessions" in ostraka(first, "shard", "list", "--node", "n4")
             print_balance(first, "n3 drained")
             writers.wait_for_progress()
 
@@ -148,6 +149,11 @@ def main():
             wait_until(lambda: copies(first).get("n2", 0) >= 6, 60, "n2 takes its share again")
             print_balance(first, "n2 came back")
             writers.wait_for_progress()
+            assert "shards: 12" in ostraka(first, "status")
+            assert "zone=b" in ostraka(first, "node", "label", "n4", "zone=b")
+            assert "no node is named" in ostraka(first, "node", "remove", "n9", code=1)
+        assert "n3 is removed" in ostraka(first, "node", "remove", "n3")
+        cluster.nodes[2].kill()
         for node in cluster.nodes:
             if node.is_running():
                 check_written(node, writers)

@@ -115,9 +115,8 @@ def main():
         assert merge(first, rows[0]["id"]) == 1  # there is none behind it
         for writer in writers:
             writer.end()
-        print(f"  {sum(len(writer.written) for writer in writers)} writes acknowledged, "
-              f"{sum(len(writer.refused) for writer in writers)} refused "
-              f"{set(sum((writer.refused for writer in writers), []))}")
+        refused = [error for writer in writers for error in writer.refused]
+        assert not refused, refused[:3]
         for node in cluster.nodes:
             check(node, writers)
         for node in cluster.nodes:

@@ -35,9 +35,9 @@ Balance::Ticket Balance::choose(std::uint64_t client) {
 }
 
 // What was under way when an endpoint went is not known to the choice when it comes back.
-void Balance::done(Ticket ticket) {
+void Balance::done(Ticket ticket, base::Duration latency) {
   if (ticket.presence == endpoints_[ticket.endpoint].presence) {
-    choice_.done(ticket.endpoint);
+    choice_.done(ticket.endpoint, latency);
   }
 }
 

@@ -30,7 +30,7 @@ class Balance {
   // Requires has_endpoint().
   [[nodiscard]] Ticket choose(std::uint64_t client);
   // It was answered, or its connection broke.
-  void done(Ticket ticket);
+  void done(Ticket ticket, base::Duration latency = {});
 
  private:
   struct Endpoint {

@@ -15,8 +15,8 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-const base::Duration kLimit = base::Duration::seconds(15);
-const EndpointFlag kFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
+const base::Duration kAdminLimit = base::Duration::seconds(15);
+const EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
 
 }  // namespace
 
@@ -73,24 +73,24 @@ Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call) {
             http_call(endpoint.address, {.path = "/health", .tls = call.tls}, kSilenceMax);
         !alive.has_value()) {
       return {.code = kExitUnreachable,
-              .complaint = complaint_about(endpoint.address, alive.error(), kFlag)};
+              .complaint = complaint_about(endpoint.address, alive.error(), kHttpFlag)};
     }
   }
   const base::Result<HttpAnswer> answer =
-      http_call(endpoint.address, call, reads ? kSilenceMax : kLimit);
+      http_call(endpoint.address, call, reads ? kSilenceMax : kAdminLimit);
   if (!answer.has_value()) {
     const base::ErrorCode code = answer.error().code;
     const bool unsent =
         code == base::ErrorCode::connection_refused || code == base::ErrorCode::invalid_argument ||
         code == base::ErrorCode::malformed || code == base::ErrorCode::unauthenticated;
     return {.code = unsent || reads ? kExitUnreachable : kExitUnknown,
-            .complaint = complaint_about(endpoint.address, answer.error(), kFlag)};
+            .complaint = complaint_about(endpoint.address, answer.error(), kHttpFlag)};
   }
   Json json = Json::parse(answer->body, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    return {
-        .code = kExitFailed,
-        .complaint = complaint_about(endpoint.address, {base::ErrorCode::malformed, {}}, kFlag)};
+    return {.code = kExitFailed,
+            .complaint =
+                complaint_about(endpoint.address, {base::ErrorCode::malformed, {}}, kHttpFlag)};
   }
   if (answer->status == 200) {
     return {.code = kExitOk, .json = std::move(json)};
@@ -108,7 +108,7 @@ Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call) {
 }
 
 int ask(const AdminEndpoint& endpoint, HttpCall call, Json& out) {
-  if (!is_endpoint(endpoint.address, kFlag)) {
+  if (!is_endpoint(endpoint.address, kHttpFlag)) {
     return kExitUsage;
   }
   Answer answer = ask_quietly(endpoint, std::move(call));

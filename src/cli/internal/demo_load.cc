@@ -25,7 +25,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::uint32_t kBatch = 250;
 constexpr std::uint32_t kCheckBatch = 200;
-const base::Duration kLimit = base::Duration::seconds(8);
+const base::Duration kWriteLimit = base::Duration::seconds(8);
 
 std::string port_of(const std::string& address) { return address.substr(address.rfind(':') + 1); }
 
@@ -95,7 +95,7 @@ bool pipe_through_redis_cli(const std::string& port, std::string_view input, std
 
 bool pipe_through_own_client(const std::string& address, std::string_view input,
                              std::uint32_t count) {
-  base::Result<RedisClient> client = RedisClient::connect(address, "", kLimit);
+  base::Result<RedisClient> client = RedisClient::connect(address, "", kWriteLimit);
   if (!client.has_value() || !client->send(input).has_value()) {
     return false;
   }
@@ -189,7 +189,7 @@ void Probe::run() {
   while (!stop_.load()) {
     if (!client.has_value()) {
       node = (node + 1) % nodes_.size();
-      client = RedisClient::connect(nodes_[node].redis, "", kLimit);
+      client = RedisClient::connect(nodes_[node].redis, "", kWriteLimit);
       if (!client.has_value()) {
         std::this_thread::sleep_for(std::chrono::milliseconds(5));
         continue;
@@ -217,7 +217,7 @@ CheckResult check_node(const DemoNode& node, std::uint32_t records, std::uint32_
                        bool own_copy) {
   CheckResult result;
   result.expected = records + probes;
-  base::Result<RedisClient> client = RedisClient::connect(node.redis, "", kLimit);
+  base::Result<RedisClient> client = RedisClient::connect(node.redis, "", kWriteLimit);
   if (!client.has_value()) {
     result.problem = client.error().to_string();
     return result;

@@ -16,16 +16,16 @@ namespace ostraka::cli {
 
 namespace {
 
-using Json = nlohmann::json;
+using Json = nlohmann::ordered_json;
 using Clock = std::chrono::steady_clock;
 using Say = std::function<void(const std::string&)>;
 
 constexpr std::uint32_t kRecords = 3'000;
 constexpr const char* kDatabase = "16";
-const base::Duration kLimit = base::Duration::seconds(10);
+const base::Duration kRequestLimit = base::Duration::seconds(10);
 
 Json ask(const DemoNode& node, const HttpCall& call) {
-  const auto answer = http_call(node.http, call, kLimit);
+  const auto answer = http_call(node.http, call, kRequestLimit);
   return Json::parse(answer.has_value() && answer->status == 200 ? answer->body : "", nullptr,
                      /*allow_exceptions=*/false);
 }
@@ -59,7 +59,7 @@ bool wait_for(const std::function<bool()>& condition) {
 
 // Writes the records, or reads them; returns how many were right.
 std::uint32_t run_records(const DemoNode& node, std::string_view command) {
-  auto client = RedisClient::connect(node.redis, {}, kLimit);
+  auto client = RedisClient::connect(node.redis, {}, kRequestLimit);
   if (!client.has_value() || !client->call({"SELECT", kDatabase}).has_value()) {
     return 0;
   }

@@ -12,7 +12,7 @@
 namespace ostraka::cli {
 namespace {
 
-constexpr std::string_view kPage = "10000";
+constexpr std::string_view kPageEntries = "10000";
 
 codec::StreamId id_of(std::string_view text) {
   const std::size_t dash = std::min(text.find('-'), text.size());
@@ -60,7 +60,8 @@ base::Result<std::vector<rdb::StreamEntry>> read_entries(RedisClient& client,
 
 base::Status read_pending(RedisClient& client, std::string_view key, rdb::StreamGroup& group) {
   for (std::string from = "-";;) {
-    OSTRAKA_ASSIGN(const Reply page, ask(client, {"XPENDING", key, group.name, from, "+", kPage}));
+    OSTRAKA_ASSIGN(const Reply page,
+                   ask(client, {"XPENDING", key, group.name, from, "+", kPageEntries}));
     if (page.items.empty()) {
       return {};
     }

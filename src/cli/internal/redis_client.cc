@@ -13,7 +13,7 @@ constexpr std::int64_t kItemsMax = 1 << 20;
 
 base::Error malformed() { return {base::ErrorCode::malformed, "the server's answer"}; }
 
-base::Result<std::int64_t> number(std::string_view text) {
+base::Result<std::int64_t> parse_integer(std::string_view text) {
   std::int64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc{} || end != text.data() + text.size()) {
@@ -99,11 +99,11 @@ base::Result<Reply> RedisClient::parse(int depth) {
       return reply;
     case ':': {
       reply.kind = Reply::Kind::integer;
-      OSTRAKA_ASSIGN(reply.integer, number(rest));
+      OSTRAKA_ASSIGN(reply.integer, parse_integer(rest));
       return reply;
     }
     case '$': {
-      OSTRAKA_ASSIGN(const std::int64_t length, number(rest));
+      OSTRAKA_ASSIGN(const std::int64_t length, parse_integer(rest));
       if (length < 0) {
         return reply;
       }
@@ -117,7 +117,7 @@ base::Result<Reply> RedisClient::parse(int depth) {
       return reply;
     }
     case '*': {
-      OSTRAKA_ASSIGN(const std::int64_t count, number(rest));
+      OSTRAKA_ASSIGN(const std::int64_t count, parse_integer(rest));
       if (count > kItemsMax) {
         return std::unexpected(malformed());
       }

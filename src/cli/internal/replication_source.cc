@@ -13,10 +13,10 @@
 namespace ostraka::cli {
 namespace {
 
-const base::Duration kAnswerMax = base::Duration::seconds(10);
+const base::Duration kSourceAnswerMax = base::Duration::seconds(10);
 // While it writes the dump it sends a line feed every second, or every ten.
 const base::Duration kSilenceWhileSaving = base::Duration::seconds(60);
-const base::Duration kLook = base::Duration::milliseconds(200);
+const base::Duration kSourceLook = base::Duration::milliseconds(200);
 constexpr std::chrono::seconds kBetweenAcknowledgements{1};
 constexpr std::chrono::seconds kPauseBetweenAttempts{1};
 
@@ -43,7 +43,7 @@ base::Result<std::string> ReplicationSource::line() {
 base::Result<std::string> ReplicationSource::ask_for(const std::string& id,
                                                      const std::string& from) {
   in_.clear();
-  OSTRAKA_ASSIGN(socket_, Socket::connect(server_.address, kAnswerMax, server_.tls.get()));
+  OSTRAKA_ASSIGN(socket_, Socket::connect(server_.address, kSourceAnswerMax, server_.tls.get()));
   std::string request;
   if (!server_.password.empty()) {
     std::vector<std::string_view> words = {"AUTH", server_.password};
@@ -130,7 +130,7 @@ base::Status ReplicationSource::resume(const std::stop_token& stop) {
 void ReplicationSource::follow(const std::stop_token& stop, CommandSpool& spool) {
   using Clock = std::chrono::steady_clock;
   Clock::time_point next = Clock::now();
-  socket_.set_limit(kLook);
+  socket_.set_limit(kSourceLook);
   base::Status status;
   while (!stop.stop_requested() && status.has_value()) {
     if (Clock::now() >= next) {
@@ -144,7 +144,7 @@ void ReplicationSource::follow(const std::stop_token& stop, CommandSpool& spool)
       status = {};
     } else if (!status.has_value()) {
       status = resume(stop);
-      socket_.set_limit(kLook);
+      socket_.set_limit(kSourceLook);
     }
     offset_ += in_.size();
     if (status.has_value()) {

@@ -15,10 +15,10 @@ namespace ostraka::cli {
 namespace {
 
 constexpr std::size_t kCommandsMax = 300;
-constexpr std::size_t kBytesMax = std::size_t{512} << 10;
-const base::Duration kAnswerMax = base::Duration::seconds(10);
+constexpr std::size_t kFollowedBytesMax = std::size_t{512} << 10;
+const base::Duration kTargetAnswerMax = base::Duration::seconds(10);
 const base::Duration kWait = base::Duration::milliseconds(300);
-constexpr std::chrono::milliseconds kPause{200};
+constexpr std::chrono::milliseconds kRetryPause{200};
 constexpr std::size_t kNobody = std::numeric_limits<std::size_t>::max();
 
 // What a source may send is longer than what a client may.
@@ -65,7 +65,7 @@ base::Status StreamFollower::step() {
   }
   OSTRAKA_ASSIGN(const Outcome outcome, carry_out(groups_.front()));
   if (outcome == Outcome::again) {
-    std::this_thread::sleep_for(kPause);
+    std::this_thread::sleep_for(kRetryPause);
     return {};
   }
   problem_.clear();
@@ -91,7 +91,7 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
   std::size_t complete = 0;  // commands of the group up to there
   std::uint64_t database = database_;
   bool is_open = false;  // in a transaction of the source
-  for (std::size_t at = 0; is_open || (group.size() < kCommandsMax && bytes < kBytesMax);) {
+  for (std::size_t at = 0; is_open || (group.size() < kCommandsMax && bytes < kFollowedBytesMax);) {
     const auto status = parser.parse(base::ByteView(buffer_).substr(at));
     if (status == codec::RespRequestParser::Status::error) {
       return base::fail(base::ErrorCode::malformed,
@@ -141,7 +141,7 @@ void StreamFollower::add(std::span<const base::ByteView> words, std::uint64_t da
 
 base::Result<StreamFollower::Outcome> StreamFollower::carry_out(const Group& group) {
   if (!client_.has_value()) {
-    auto connected = target_.connect(kAnswerMax);
+    auto connected = target_.connect(kTargetAnswerMax);
     if (!connected.has_value() && connected.error().code == base::ErrorCode::unauthenticated) {
       return std::unexpected(connected.error());
     }

@@ -65,7 +65,7 @@ base::Result<std::vector<sim::Scenario>> load_scenarios(const std::string& wante
   return scenarios;
 }
 
-double since(Clock::time_point start) {
+double elapsed_since(Clock::time_point start) {
   return std::chrono::duration<double>(Clock::now() - start).count();
 }
 
@@ -111,7 +111,7 @@ class Campaign {
   int run(const std::vector<sim::Scenario>& scenarios) {
     for (std::uint32_t i = 0; i < arguments_.runs; ++i) {
       for (const sim::Scenario& scenario : scenarios) {
-        if (arguments_.seconds > 0 && since(start_) > arguments_.seconds) {
+        if (arguments_.seconds > 0 && elapsed_since(start_) > arguments_.seconds) {
           return finish(scenarios);
         }
         if (is_skipped(scenario)) {

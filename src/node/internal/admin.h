@@ -59,6 +59,7 @@ class Admin {
   void set_copies(std::move_only_function<void(const std::string& body, OnReply)> on_copies) {
     on_copies_ = std::move(on_copies);
   }
+  void set_need(MemberChanges::Need need) { changes_.set_need(std::move(need)); }
   // Who answers AdminOp::keyspaces where the home shard is led.
   void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }
 

@@ -1,5 +1,6 @@
 #include "node/internal/controller.h"
 
+#include "node/cluster.h"
 #include "node/internal/admin.h"
 #include "node/internal/keyspace_definition.h"
 #include "node/internal/reported_bounds.h"
@@ -24,8 +25,6 @@ constexpr base::Duration kElections = base::Duration::seconds(5);
 constexpr base::Duration kRestart = base::Duration::seconds(30);
 // Of a step whose end is not heard of.
 constexpr base::Duration kStepLimit = base::Duration::seconds(15);
-// A shard without a newer report has no leader that could do anything.
-constexpr base::Duration kReportAge = base::Duration::seconds(3);
 // A split is ordered so long after the directory names the new shard: every node has heard of it by
 // then, with the next heartbeat of the home shard, and sends clients on as soon as it has a leader.
 constexpr base::Duration kAnnounced = base::Duration::milliseconds(150);
@@ -138,11 +137,8 @@ bool Controller::can_merge() const {
 }
 
 const ShardReport* Controller::report_of(model::ShardId shard) const {
-  const auto heard = parts_.reports.heard().find(shard);
-  return heard == parts_.reports.heard().end() ||
-                 parts_.executor.now() - heard->second.at > kReportAge
-             ? nullptr
-             : &heard->second.report;
+  const HeardShard* heard = parts_.reports.lately(shard);
+  return heard == nullptr ? nullptr : &heard->report;
 }
 
 DirectoryChange Controller::corrections(const ReadDirectory& now) {
@@ -383,6 +379,13 @@ placement::Picture Controller::picture_of(const model::Directory& directory) con
     if (record != directory.nodes.end()) {
       node.labels = record->labels;
       node.draining = record->draining;
+      node.capacity = capacity_in(record->labels).value_or(1);
+    }
+    if (const NodeReport* report = parts_.nodes.of(member.id)) {
+      // Of one core: nearly all of a node's work is on one thread.
+      node.processor = std::min(static_cast<double>(report->processor) / 1000, 1.0);
+      node.disk_used = report->disk_used;
+      node.disk_free = report->disk_free;
     }
   }
   for (const model::ShardRecord& record : directory.shards) {

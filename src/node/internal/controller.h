@@ -12,6 +12,7 @@
 #include "node/environment.h"
 #include "node/internal/directory_access.h"
 #include "node/internal/merger.h"
+#include "node/internal/node_reports.h"
 #include "node/internal/shard_orders.h"
 #include "node/internal/shard_recovery.h"
 #include "node/internal/shard_reports.h"
@@ -40,6 +41,7 @@ class Controller {
     store::Store& store;
     peer::Transport& transport;
     const ShardReports& reports;
+    const NodeReports& nodes;
     DirectoryAccess& directory;
     Merger& merger;
     ShardOrders& orders;

@@ -2,6 +2,7 @@
 
 #include "node/internal/admin.h"
 #include "node/internal/json_text.h"
+#include "node/internal/node_view.h"
 #include "node/internal/reported_bounds.h"
 
 #include <algorithm>
@@ -21,6 +22,7 @@ constexpr base::Duration kReadAgain = base::Duration::milliseconds(500);
 
 Distribution::Distribution(const Parts& parts)
     : parts_(parts),
+      log_(parts.executor, parts.log),
       reports_({.executor = parts.executor,
                 .store = parts.store,
                 .engine = parts.engine,
@@ -28,13 +30,19 @@ Distribution::Distribution(const Parts& parts)
                 .samples = samples_,
                 .self = parts.self.node},
                [this](model::ShardId shard) { on_leader(shard); }),
+      nodes_({.executor = parts.executor,
+              .store = parts.store,
+              .transport = parts.transport,
+              .process = parts.process,
+              .shards = reports_,
+              .self = parts.self.node}),
       shards_(parts.store, reports_, samples_),
       router_(parts.executor, shards_, parts.transport, parts.router),
       local_(parts.store),
       directory_(parts.executor, router_, parts.store, local_),
       copies_({.executor = parts.executor,
                .store = parts.store,
-               .log = parts.log,
+               .log = log_,
                .self = parts.self,
                .state = parts.state}),
       versions_(parts.store),
@@ -49,17 +57,18 @@ Distribution::Distribution(const Parts& parts)
                  .dead_after = parts.dead_after}),
       merger_({.executor = parts.executor,
                .reports = reports_,
-               .log = parts.log,
+               .log = log_,
                .merge_after = parts.merge_after}),
       controller_({.executor = parts.executor,
                    .store = parts.store,
                    .transport = parts.transport,
                    .reports = reports_,
+                   .nodes = nodes_,
                    .directory = directory_,
                    .merger = merger_,
                    .orders = orders_,
                    .recovery = recovery_,
-                   .log = parts.log,
+                   .log = log_,
                    .self = parts.self.node,
                    .dead_after = parts.dead_after}),
       frozen_(
@@ -70,6 +79,7 @@ Distribution::Distribution(const Parts& parts)
       requests_({.executor = parts.executor,
                  .store = parts.store,
                  .reports = reports_,
+                 .nodes = nodes_,
                  .directory = directory_,
                  .merger = merger_,
                  .orders = orders_,
@@ -92,6 +102,9 @@ void Distribution::begin(Admin& admin) {
   admin.set_copies([this](const std::string& body, Admin::OnReply on_reply) {
     copy_answers_.answer(body, std::move(on_reply));
   });
+  admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
+    return need_of(member, controller_.picture_of(router_.map().directory()), silent);
+  });
   recovery_.begin(admin);
   admin_ = &admin;
   merger_.begin(admin);
@@ -111,6 +124,14 @@ void Distribution::on_leader(model::ShardId shard) {
   }
   router_.on_leader_heard(shard);
   controller_.on_leader_heard(shard);
+}
+
+void Distribution::on_report(model::NodeId from, base::ByteView body) {
+  if (is_node_report(body)) {
+    nodes_.on_frame(from, body);
+  } else {
+    reports_.on_frame(from, body);
+  }
 }
 
 void Distribution::on_role(model::ShardId shard) {
@@ -179,6 +200,9 @@ void Distribution::look() {
   if (may_begin) {
     announce_self(router_.map().directory());
   }
+  if (may_begin && version != 0) {
+    nodes_.tick();
+  }
   const bool is_due = version != followed_ || copies_.waits() ||
                       (followed_ == 0 && !parts_.store.stored_pieces().empty());
   if (is_due && !reading_ && parts_.executor.now() >= read_again_at_) {
@@ -209,6 +233,9 @@ void Distribution::announce_self(const model::Directory& directory) {
   const base::Instant now = parts_.executor.now();
   const auto at = std::ranges::find(directory.nodes, parts_.self.node, &model::NodeRecord::id);
   const model::NodeRecord known = at == directory.nodes.end() ? model::NodeRecord{} : *at;
+  if (known.labels == parts_.labels && routed_ == followed_) {
+    parts_.labels.clear();  // or what an operator says later would be undone
+  }
   const bool labels = !parts_.labels.empty() && known.labels != parts_.labels;
   const bool addresses = known.cluster_addresses != cluster_addresses_;
   if ((!labels && !addresses) || now < announce_again_at_) {
@@ -219,8 +246,13 @@ void Distribution::announce_self(const model::Directory& directory) {
   if (labels) {
     change["labels"] = parts_.labels;
   }
-  admin_->execute({.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
-                  [](const base::Result<std::string>&) {});
+  admin_->execute(
+      {.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
+      [this, labels, alive = std::weak_ptr<bool>(alive_)](const base::Result<std::string>& done) {
+        if (labels && done.has_value() && !alive.expired()) {
+          parts_.labels.clear();
+        }
+      });
 }
 
 void Distribution::route() {

@@ -13,6 +13,7 @@
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/merger.h"
 #include "node/internal/piece_versions.h"
+#include "node/internal/repeat_guard.h"
 #include "node/internal/replica_shard.h"
 #include "node/internal/shard_reports.h"
 #include "router/cluster_router.h"
@@ -35,6 +36,7 @@ class Distribution {
     store::Store& store;
     port::Engine& engine;
     peer::Transport& transport;
+    ProcessInfo& process;
     Log& log;
     model::Holder self;
     kv::StateMachineOptions state;  // of each copy
@@ -42,7 +44,7 @@ class Distribution {
     base::Duration dead_after;
     base::Duration merge_after;
     std::string name;                           // of this node
-    std::map<std::string, std::string> labels;  // as given at the start; empty: none were
+    std::map<std::string, std::string> labels;  // given at the start, until the directory has them
   };
 
   explicit Distribution(const Parts& parts);
@@ -61,6 +63,8 @@ class Distribution {
   void announce(std::map<std::string, std::string> cluster_addresses) {
     cluster_addresses_ = std::move(cluster_addresses);
   }
+  // The body of a frame shard_report.
+  void on_report(model::NodeId from, base::ByteView body);
   // As store::StoreListener.
   void on_role(model::ShardId shard);
   void on_split(model::ShardId shard, model::ShardId child);
@@ -81,8 +85,10 @@ class Distribution {
   void follow();
 
   Parts parts_;
+  GuardedLog log_;  // a step that has to wait is tried several times a second
   LoadSamples samples_;
   ShardReports reports_;
+  NodeReports nodes_;
   ReplicaShards shards_;
   router::ClusterRouter router_;
   LocalDirectory local_;

@@ -136,6 +136,9 @@ base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& 
     if (definition.cuts.size() >= kFirstShardsMax) {
       return wrong(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
     }
+    for (const std::string& cut : definition.cuts) {
+      OSTRAKA_TRY(check_cut(model::Partition::range, cut));
+    }
     return {};
   }
   if (json.contains("split_at")) {
@@ -152,6 +155,15 @@ base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& 
 }
 
 }  // namespace
+
+base::Status check_cut(model::Partition partition, base::ByteView position) {
+  const base::ByteView tag = codec::cut_before(partition, position);
+  if (tag != position) {
+    return wrong(fmt::format("a cut at '{0}' would part keys that begin with {1}: cut at '{1}'",
+                             position, tag));
+  }
+  return {};
+}
 
 std::string_view text_of(model::ReadSpread reads) {
   const auto* const known =
@@ -185,6 +197,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
     return wrong("'partition' must be 'range' or 'slots'");
   }
   record.partition = partition == "range" ? model::Partition::range : model::Partition::slots;
+  record.spread = {"zone"};
   OSTRAKA_TRY(read_policy(json, record));
   OSTRAKA_TRY(read_cuts(json, nodes, definition));
   return definition;

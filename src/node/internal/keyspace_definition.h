@@ -53,4 +53,7 @@ struct NewKeyspace {
 // The split is done: both records say so.
 void take_apart(model::ShardRecord& parent, model::ShardRecord& child);
 
+// Errors: invalid_argument, when keys that are written together would lie on both sides.
+[[nodiscard]] base::Status check_cut(model::Partition partition, base::ByteView position);
+
 }  // namespace ostraka::node

@@ -1,8 +1,9 @@
 #include "node/internal/keyspace_requests.h"
 
+#include "node/cluster.h"
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_view.h"
-#include "placement/overview.h"
+#include "node/internal/node_view.h"
 
 #include <fmt/format.h>
 
@@ -292,6 +293,10 @@ void KeyspaceRequests::change_node(const std::string& body, ReadDirectory now, O
                         "'labels' and 'redis_cluster' must be objects of strings"));
     return;
   }
+  if (const auto capacity = capacity_in(record.labels); !capacity.has_value()) {
+    on_reply(std::unexpected(capacity.error()));
+    return;
+  }
   if (const auto draining = json.find("draining"); draining != json.end()) {
     if (!draining->is_boolean()) {
       on_reply(base::fail(base::ErrorCode::invalid_argument, "'draining' must be true or false"));
@@ -322,10 +327,9 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, ReadDirectory
         continue;
       }
       ++shards;
-      if (const auto heard = parts_.reports.heard().find(shard.id);
-          heard != parts_.reports.heard().end()) {
+      if (const HeardShard* heard = parts_.reports.lately(shard.id)) {
         ++led;
-        operations += heard->second.report.operations;
+        operations += heard->report.operations;
       }
     }
     Json row = definition_of(keyspace);
@@ -339,43 +343,8 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, ReadDirectory
 
 void KeyspaceRequests::list_nodes(const std::string& /*body*/, ReadDirectory now,
                                   OnReply on_reply) {
-  Json list = Json::array();
-  for (const model::Member& member : parts_.store.members()) {
-    const auto record = std::ranges::find(now.directory.nodes, member.id, &model::NodeRecord::id);
-    const bool has_record = record != now.directory.nodes.end();
-    std::size_t copies = 0;
-    std::size_t leads = 0;
-    std::uint64_t operations = 0;
-    for (const model::ShardRecord& shard : now.directory.shards) {
-      if (shard.expected || shard.merged) {
-        continue;
-      }
-      copies += std::ranges::count(shard.holders, member.id, &model::Holder::node) > 0 ? 1 : 0;
-      const auto heard = parts_.reports.heard().find(shard.id);
-      if (heard != parts_.reports.heard().end() && heard->second.leader == member.id) {
-        ++leads;
-        operations += heard->second.report.operations;
-      }
-    }
-    list.push_back({{"name", member.name},
-                    {"copies", copies},
-                    {"leads", leads},
-                    {"operations", operations},
-                    {"draining", has_record && record->draining},
-                    {"labels", has_record ? Json(record->labels) : Json::object()}});
-  }
-  const placement::Picture picture = parts_.controller.picture_of(now.directory);
-  const placement::Overview overview = placement::overview(picture);
-  Json lacks = Json::array();
-  for (const placement::Shortcoming& lack : placement::shortcomings(picture)) {
-    lacks.push_back(lack.text);
-  }
-  on_reply(to_text(Json{{"nodes", std::move(list)},
-                        {"shards", overview.shards},
-                        {"without_leader", overview.without_leader},
-                        {"under_replicated", overview.under_replicated},
-                        {"copying", overview.copying},
-                        {"shortcomings", std::move(lacks)}}));
+  on_reply(to_text(view_of_nodes(parts_.store.members(), now.directory,
+                                 parts_.controller.picture_of(now.directory), parts_.nodes)));
 }
 
 void KeyspaceRequests::stop() {

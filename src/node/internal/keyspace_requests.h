@@ -28,6 +28,7 @@ class KeyspaceRequests {
     port::Executor& executor;
     store::Store& store;
     const ShardReports& reports;
+    const NodeReports& nodes;
     DirectoryAccess& directory;
     Merger& merger;
     ShardOrders& orders;
@@ -77,6 +78,8 @@ class KeyspaceRequests {
   void list_keyspaces(const std::string& body, ReadDirectory now, OnReply on_reply);
   void list_shards(const std::string& body, ReadDirectory now, OnReply on_reply);
   void list_nodes(const std::string& body, ReadDirectory now, OnReply on_reply);
+  // What is being done to a shard, for people; empty: nothing.
+  [[nodiscard]] std::string doing(model::ShardId shard, const model::Directory& directory) const;
   void await_leaders();
   [[nodiscard]] base::Status check_version(const model::KeyspaceRecord& keyspace) const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;

@@ -17,6 +17,17 @@ using Json = nlohmann::ordered_json;
 using placement::NodePicture;
 using placement::ReplicaPicture;
 
+// "n2", "n2 and n3"
+std::string joined(const std::vector<std::string>& names) {
+  std::string text;
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + names[i];
+  }
+  return text;
+}
+
+}  // namespace
+
 std::string printable(base::ByteView key) {
   std::string out;
   for (const char c : key) {
@@ -29,17 +40,6 @@ std::string printable(base::ByteView key) {
   }
   return out;
 }
-
-// "n2", "n2 and n3"
-std::string joined(const std::vector<std::string>& names) {
-  std::string text;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + names[i];
-  }
-  return text;
-}
-
-}  // namespace
 
 const char* text_of(model::Partition partition) {
   switch (partition) {

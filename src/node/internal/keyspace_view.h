@@ -20,7 +20,9 @@ namespace ostraka::node {
 using NameOfNode = std::function<std::string(model::NodeId)>;
 
 [[nodiscard]] const char* text_of(model::Partition partition);
-// "slots 0-5460", or "[first key, orders:m)"; bytes that cannot be printed as \xHH.
+// Bytes that cannot be printed as \xHH.
+[[nodiscard]] std::string printable(base::ByteView key);
+// "slots 0-5460", or "[first key, orders:m)".
 [[nodiscard]] std::string range_text(const model::ShardBounds& bounds);
 // As it was defined.
 [[nodiscard]] nlohmann::ordered_json definition_of(const model::KeyspaceRecord& keyspace);

@@ -7,20 +7,6 @@
 #include <vector>
 
 namespace ostraka::node {
-namespace {
-
-// Keys with one {tag} stay together, and slots are cut between them.
-std::string cut_before(base::ByteView position, model::Partition partition) {
-  std::string cut(position);
-  if (partition == model::Partition::slots) {
-    cut.resize(codec::kSlotBytes);
-  } else if (const std::size_t tag = cut.find('}'); cut.starts_with('{') && tag != cut.npos) {
-    cut.resize(tag + 1);
-  }
-  return cut;
-}
-
-}  // namespace
 
 void LoadSample::take(base::ByteView command, model::Partition partition) {
   codec::CommandReader reader(command);
@@ -50,11 +36,11 @@ std::optional<std::string> LoadSample::middle_of_keys(const model::ShardBounds& 
     return std::nullopt;
   }
   std::ranges::sort(held);
-  std::string cut = cut_before(held[kDraws / 2], bounds.partition);
+  std::string cut(codec::cut_before(bounds.partition, held[kDraws / 2]));
   return cut > bounds.lower ? std::optional(std::move(cut)) : std::nullopt;
 }
 
-std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) const {
+std::vector<base::ByteView> LoadSample::asked_within(const model::ShardBounds& bounds) const {
   constexpr std::size_t kEnough = 64;
   std::vector<base::ByteView> held;
   for (std::size_t i = 0; i < std::min(taken_, kKept); ++i) {
@@ -63,15 +49,49 @@ std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) 
     }
   }
   if (held.size() < kEnough) {
-    return std::nullopt;
+    return {};
   }
   std::ranges::sort(held);
+  return held;
+}
+
+std::optional<std::string> LoadSample::hot_key(const model::ShardBounds& bounds) const {
+  const std::vector<base::ByteView> held = asked_within(bounds);
+  if (held.empty()) {
+    return std::nullopt;
+  }
+  const base::ByteView median = held[held.size() / 2];  // whatever has more than half is there
+  const base::ByteView key = codec::key_at(bounds.partition, median);
+  const auto half = std::ssize(held) / 2;
+  if (std::ranges::count(held, median) > half) {
+    return std::string(key);
+  }
+  const auto tag_at = [&bounds](base::ByteView position) {
+    return codec::cut_before(bounds.partition, position);
+  };
+  if (codec::tag_of(key) != key && std::ranges::count(held, tag_at(median), tag_at) > half) {
+    return "{" + std::string(codec::tag_of(key)) + "}*";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> LoadSample::cut(const model::ShardBounds& bounds, bool is_large) const {
+  if (is_large) {
+    const std::optional<std::string> by_keys = middle_of_keys(bounds);
+    return by_keys.has_value() ? by_keys : middle(bounds);
+  }
+  // Where the load cannot be halved, halving the keys would be done again and again, for nothing.
+  return asked_within(bounds).empty() ? middle_of_keys(bounds) : middle(bounds);
+}
+
+std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) const {
+  const std::vector<base::ByteView> held = asked_within(bounds);
   // The first key behind the middle one, or the middle one itself: whichever leaves less on the
   // larger side.
   std::optional<std::string> best;
   std::size_t least = held.size() * 3 / 4;  // a cut that leaves more on one side is none
   for (const base::ByteView candidate : held) {
-    std::string cut = cut_before(candidate, bounds.partition);
+    std::string cut(codec::cut_before(bounds.partition, candidate));
     if (cut <= bounds.lower) {
       continue;
     }

@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -34,14 +35,21 @@ class LoadSample {
   [[nodiscard]] std::optional<std::string> middle_of_keys(const model::ShardBounds& bounds) const;
 
   // The position that halves the load. None while too little is known, or when no cut would: one
-  // key takes more than half of it.
+  // key takes three quarters of it.
   [[nodiscard]] std::optional<std::string> middle(const model::ShardBounds& bounds) const;
+  // Whichever of the two helps. `is_large`: the shard is to be cut for its size.
+  [[nodiscard]] std::optional<std::string> cut(const model::ShardBounds& bounds,
+                                               bool is_large) const;
+  // The key that takes more than half of the load, or "{tag}*" when those of one tag do.
+  [[nodiscard]] std::optional<std::string> hot_key(const model::ShardBounds& bounds) const;
 
  private:
   static constexpr std::uint64_t kEvery = 64;
   static constexpr std::size_t kKept = 128;
 
   void take(base::ByteView command, model::Partition partition);
+  // Sorted; none while they are too few to judge by.
+  [[nodiscard]] std::vector<base::ByteView> asked_within(const model::ShardBounds& bounds) const;
 
   std::uint64_t seen_ = 0;
   std::array<std::string, kKept> positions_;  // the newest; a ring

@@ -226,7 +226,10 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
     return {};
   }
   const base::Result<replica::Target> target = target_of(pending.request, now, member.id);
-  return target.has_value() ? objection_to(now, **target, pending.silent) : std::string();
+  const std::string why = target.has_value() ? objection_to(now, **target, pending.silent) : "";
+  return why.empty() && pending.request.op == AdminOp::member_remove && need_
+             ? need_(member, pending.silent)
+             : why;
 }
 
 void MemberChanges::change(Pending& pending, const model::Member& member) {

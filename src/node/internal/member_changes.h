@@ -45,6 +45,9 @@ class MemberChanges {
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
   // Asks a node for a sign of life; every question ends.
   using Ask = std::move_only_function<void(model::NodeId, OnReply)>;
+  // Why other shards cannot do without a member; empty when they can.
+  using Need =
+      std::function<std::string(const model::Member&, const std::set<model::NodeId>& silent)>;
   struct Parts {
     port::Executor& executor;
     store::Store& store;
@@ -61,6 +64,7 @@ class MemberChanges {
   void carry_out(const AdminRequest& request, OnReply on_reply);
   // Writes the incarnation of a member into the membership, if it is not there.
   void announce(model::NodeId node, model::Incarnation incarnation);
+  void set_need(Need need) { need_ = std::move(need); }
   void stop();
 
  private:
@@ -77,6 +81,7 @@ class MemberChanges {
 
   Parts parts_;
   Ask ask_;
+  Need need_;
   std::vector<std::shared_ptr<Pending>> delayed_;  // by an obstacle that may pass
   std::unique_ptr<port::Timer> look_again_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

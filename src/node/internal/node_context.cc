@@ -58,11 +58,7 @@ void NodeContext::change_secrets(std::string password, std::string peer_secret) 
   options.redis.password = std::move(password);
 }
 
-void NodeContext::log(LogLevel level, const std::string& line) {
-  if (const std::optional<std::string> text = repeats.admit(now(), line)) {
-    environment.log.write(level, *text);
-  }
-}
+void NodeContext::log(LogLevel level, const std::string& line) { guarded_log.write(level, line); }
 
 replica::Replica* NodeContext::replica() const {
   return parts.store == nullptr ? nullptr : parts.store->find(kShard);

@@ -107,7 +107,7 @@ struct NodeContext {
   Machinery parts;
   std::string redis_tls;  // where clients are served with TLS; empty: nowhere
   std::string http_tls;
-  RepeatGuard repeats;
+  GuardedLog guarded_log{environment.executor, environment.log};
   bool failed = false;
   bool serving = false;  // from the opening of the front ends to stop()
   std::shared_ptr<bool> alive_token = std::make_shared<bool>(true);

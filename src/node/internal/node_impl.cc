@@ -332,6 +332,7 @@ void Node::Impl::build_parts() {
       .store = *parts.store,
       .engine = *parts.engine,
       .transport = *parts.transport,
+      .process = context_.environment.process,
       .log = context_.environment.log,
       .self = {.node = context_.identity.node, .incarnation = context_.identity.incarnation},
       .state = state_of_pieces(context_.options),

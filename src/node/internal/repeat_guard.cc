@@ -35,4 +35,10 @@ std::optional<std::string> RepeatGuard::admit(base::Instant now, std::string_vie
                        : std::string(line) + " (and " + std::to_string(left_out) + " times before)";
 }
 
+void GuardedLog::write(LogLevel level, std::string_view line) {
+  if (const std::optional<std::string> text = repeats_.admit(executor_.now(), line)) {
+    log_.write(level, *text);
+  }
+}
+
 }  // namespace ostraka::node

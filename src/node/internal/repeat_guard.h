@@ -5,6 +5,8 @@
 #pragma once
 
 #include "base/time.h"
+#include "node/environment.h"
+#include "port/executor.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -30,6 +32,18 @@ class RepeatGuard {
     std::uint64_t left_out = 0;
   };
   std::deque<Text> texts_;  // the newest last
+};
+
+// Another log behind such a guard.
+class GuardedLog final : public Log {
+ public:
+  GuardedLog(port::Executor& executor, Log& log) : executor_(executor), log_(log) {}
+  void write(LogLevel level, std::string_view line) override;
+
+ private:
+  port::Executor& executor_;
+  Log& log_;
+  RepeatGuard repeats_;
 };
 
 }  // namespace ostraka::node

@@ -78,7 +78,7 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
     return;
   }
   if (type == peer::FrameType::shard_report && !from.is_none()) {
-    parts.distribution->reports().on_frame(from, body);
+    parts.distribution->on_report(from, body);
     return;
   }
   if (!from.is_none() && (parts.channel_frames->on_frame(from, type, body) ||
@@ -158,6 +158,11 @@ void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
     node_.log(LogLevel::error, "BARRED: " + barred.error().to_string());
   }
   node_.fatal(base::Error{reason.code, why});
+}
+
+void Serving::on_install_waits(model::ShardId shard, const base::Error& reason) {
+  node_.log(LogLevel::warning, fmt::format("shard {}: a snapshot waits to be installed: {}",
+                                           shard.value(), base::text_of(reason.code)));
 }
 
 void Serving::on_checkpoint_failed(const base::Error& reason) {

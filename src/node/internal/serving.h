@@ -45,6 +45,7 @@ class Serving final : public peer::TransportHandler, public store::StoreListener
   void on_state_hash(model::ShardId shard, model::LogIndex index, std::uint64_t hash) override {
     node_.listener.on_state_hash(shard, index, hash);
   }
+  void on_install_waits(model::ShardId shard, const base::Error& reason) override;
   void on_checkpoint_failed(const base::Error& reason) override;
   void on_damage(const std::optional<base::Error>& damage) override;
   void on_log_damage(const base::Error& damage) override;

@@ -24,7 +24,6 @@ constexpr base::Duration kMoment = base::Duration::seconds(30);
 constexpr base::Duration kAskAgain = base::Duration::seconds(15);
 // In one request: the answers of nodes have a bound.
 constexpr std::size_t kShardsMax = 1'000;
-constexpr base::Duration kReportAge = base::Duration::seconds(3);
 
 }  // namespace
 

@@ -11,9 +11,8 @@
 namespace ostraka::node {
 namespace {
 
-constexpr base::Duration kInterval = base::Duration::seconds(1);
 // Two reports are missing.
-constexpr base::Duration kSilent = base::Duration::milliseconds(2500);
+constexpr base::Duration kUnheard = base::Duration::milliseconds(2500);
 // Smaller ones are not worth a draw.
 constexpr std::uint64_t kDrawnFrom = 1U << 20;
 // Of so many reports is the mean of a shard's load: what comes and goes within a second is no
@@ -21,8 +20,13 @@ constexpr std::uint64_t kDrawnFrom = 1U << 20;
 constexpr int kMeanOf = 5;
 // Several changes at once, as after the loss of a node, are one frame.
 constexpr base::Duration kCompany = base::Duration::milliseconds(5);
+// The size of a shard changes in its sleep: the engine counts what a checkpoint has written.
+constexpr base::Duration kMeasureAsleep = base::Duration::seconds(30);
 // Told of in one turn: a few milliseconds.
 constexpr std::size_t kAtOnce = 256;
+// Reads and writes a second of a shard, below which no key is called hot: the sample is old then.
+constexpr double kHotFrom = 200;
+constexpr std::size_t kHotKeyBytesMax = 200;
 
 std::uint64_t operations_of(const replica::Counters& counters) {
   return counters.commands + counters.lease_reads + counters.barrier_reads + counters.local_reads;
@@ -99,7 +103,7 @@ std::vector<model::ShardId> ShardReports::take_due() {
     const auto end = begin + std::min<std::ptrdiff_t>(kAtOnce, shards.end() - begin);
     due.insert(begin, end);
     next_ = end == shards.end() ? model::ShardId{} : *end;
-    round_due_ = now + kInterval / static_cast<std::int64_t>(shards.size() / kAtOnce + 1);
+    round_due_ = now + kReportInterval / static_cast<std::int64_t>(shards.size() / kAtOnce + 1);
   }
   return {due.begin(), due.end()};
 }
@@ -120,8 +124,9 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     // told of: an entry, or a member that is there again.
     const std::uint64_t sleep = replica.asleep() ? replica.counters().sleeps : 0;
     const bool is_told = std::exchange(sleep_[shard], sleep) == sleep && sleep != 0;
-    if (const auto last = heard_.find(shard);
-        is_told && last != heard_.end() && last->second.leader == parts_.self) {
+    if (const auto last = heard_.find(shard); is_told && last != heard_.end() &&
+                                              last->second.leader == parts_.self &&
+                                              now < counted_.at(shard).holds_until) {
       reports.push_back(last->second.report);  // nothing has changed in its sleep
       reports.back().operations = 0;
       continue;
@@ -130,8 +135,8 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     const std::uint64_t operations = operations_of(replica.counters());
     Count& before = counted_.try_emplace(shard, Count{operations, now}).first->second;
     const base::Duration passed = now - before.at;
-    const bool counts = passed >= kInterval / 2;
-    measure(shard, report, counts);
+    const bool counts = passed >= kReportInterval / 2;
+    const bool is_large = measure(shard, report, counts);
     if (counts) {
       report.operations = (operations - before.operations) * 1000 /
                           static_cast<std::uint64_t>(passed.as_milliseconds());
@@ -139,16 +144,18 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     } else if (const auto last = heard_.find(shard); last != heard_.end()) {
       report.operations = last->second.report.operations;
     }
+    // One that is too large goes on drawing keys, or it would never be cut.
+    before.holds_until = is_large ? now : now + kMeasureAsleep;
   }
   return reports;
 }
 
 // One draw a second: fifteen at once would hold everything up.
-void ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws) {
+bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws) {
   kv::StateMachine& state = parts_.store.find(shard)->state_machine();
   const std::optional<model::ShardBounds>& bounds = state.bounds();
   if (!bounds.has_value()) {
-    return;
+    return false;
   }
   LoadSample& sample = parts_.samples[shard];
   report.epoch = bounds->epoch;
@@ -171,11 +178,35 @@ void ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws
       sample.note_key(key.bytes, bounds->partition);
     }
   }
-  std::optional<std::string> cut = sample.middle(*bounds);
-  if (!cut.has_value()) {
-    cut = sample.middle_of_keys(*bounds);
+  const std::uint64_t bytes_max = split_bytes_[bounds->keyspace];
+  const bool is_large = bytes_max != 0 && report.bytes > bytes_max;
+  report.split_at = sample.cut(*bounds, is_large).value_or("");
+  return is_large;
+}
+
+std::map<model::ShardId, std::string> ShardReports::hot_keys() const {
+  std::map<model::ShardId, std::string> keys;
+  for (const auto& [shard, heard] : heard_) {
+    if (heard.leader != parts_.self || heard.operations < kHotFrom) {
+      continue;
+    }
+    replica::Replica* const copy = parts_.store.find(shard);
+    const auto sample = parts_.samples.find(shard);
+    if (copy == nullptr || sample == parts_.samples.end() || !copy->state_machine().bounds()) {
+      continue;
+    }
+    if (const auto key = sample->second.hot_key(*copy->state_machine().bounds())) {
+      keys[shard] = key->substr(0, kHotKeyBytesMax);
+    }
   }
-  report.split_at = std::move(cut).value_or("");
+  return keys;
+}
+
+const HeardShard* ShardReports::lately(model::ShardId shard) const {
+  const auto heard = heard_.find(shard);
+  return heard == heard_.end() || parts_.executor.now() - heard->second.at > kReportAge
+             ? nullptr
+             : &heard->second;
 }
 
 void ShardReports::tell() {
@@ -201,7 +232,7 @@ void ShardReports::tell() {
 void ShardReports::watch_silence() {
   const base::Instant now = parts_.executor.now();
   for (auto& [node, voice] : voices_) {
-    if (!voice.silent && now - voice.heard > kSilent) {
+    if (!voice.silent && now - voice.heard > kUnheard) {
       voice.silent = true;
       parts_.store.on_node_silent(node);
     }
@@ -254,6 +285,10 @@ void ShardReports::on_peer(model::NodeId peer, bool connected) {
 
 void ShardReports::keep_only(const model::Directory& directory) {
   ++changes_;
+  split_bytes_.clear();
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    split_bytes_[keyspace.id] = keyspace.split_bytes;
+  }
   std::vector<model::ShardId> there;
   there.reserve(directory.shards.size());
   for (const model::ShardRecord& shard : directory.shards) {

@@ -28,6 +28,10 @@
 
 namespace ostraka::node {
 
+inline constexpr base::Duration kReportInterval = base::Duration::seconds(1);
+// A shard without a newer report has no leader that could do anything.
+inline constexpr base::Duration kReportAge = base::Duration::seconds(3);
+
 // What was heard of a shard last.
 struct HeardShard {
   model::NodeId leader;
@@ -73,6 +77,10 @@ class ShardReports {
     return node == parts_.self || connected_.contains(node);
   }
   [[nodiscard]] const std::map<model::ShardId, HeardShard>& heard() const { return heard_; }
+  // Null when nobody has said lately that it leads the shard.
+  [[nodiscard]] const HeardShard* lately(model::ShardId shard) const;
+  // As NodeReport has them.
+  [[nodiscard]] std::map<model::ShardId, std::string> hot_keys() const;
 
  private:
   void tell();
@@ -81,7 +89,8 @@ class ShardReports {
   void watch_silence();
   void take(model::NodeId from, ShardReport report);
   [[nodiscard]] std::vector<ShardReport> led_here(const std::vector<model::ShardId>& among);
-  void measure(model::ShardId shard, ShardReport& report, bool draws);
+  // True when it is larger than its keyspace allows.
+  [[nodiscard]] bool measure(model::ShardId shard, ShardReport& report, bool draws);
 
   Parts parts_;
   OnLeader on_leader_;
@@ -97,9 +106,11 @@ class ShardReports {
   struct Count {
     std::uint64_t operations = 0;
     base::Instant at;
+    base::Instant holds_until = {};  // the report, while the shard sleeps
   };
   std::map<model::ShardId, Count> counted_;        // at the last report
   std::map<model::ShardId, std::uint64_t> sleep_;  // which one, at the last report; 0: awake
+  std::map<model::KeyspaceId, std::uint64_t> split_bytes_;
   std::set<model::ShardId> changed_;
   model::ShardId next_;      // the round of all shards goes on there
   base::Instant round_due_;  // when it does

@@ -17,32 +17,51 @@ using Json = nlohmann::ordered_json;
 
 }  // namespace
 
+std::string KeyspaceRequests::doing(model::ShardId shard, const model::Directory& directory) const {
+  if (std::string merge = parts_.merger.doing(shard); !merge.empty()) {
+    return merge;
+  }
+  std::string text = parts_.orders.text_of(directory, shard);
+  if (const HeardShard* heard = parts_.reports.lately(shard); heard != nullptr && text.empty()) {
+    for (const ReportedCopy& copy : heard->report.copies) {
+      if (!copy.votes) {
+        text += (text.empty() ? "copied to " : ",") + name_of(copy.node);
+      }
+    }
+  }
+  return text;
+}
+
 void KeyspaceRequests::list_shards(const std::string& /*body*/, ReadDirectory now,
                                    OnReply on_reply) {
   Json list = Json::array();
   for (const model::ShardRecord& shard : now.directory.shards) {
+    if (shard.expected && !list.empty()) {  // its parent stands before it
+      list.back()["doing"] = fmt::format("split, gives {}", shard.id.value());
+    }
     if (shard.expected || shard.merged) {
       continue;
     }
     const auto keyspace = std::ranges::find(now.directory.keyspaces, shard.bounds.keyspace,
                                             &model::KeyspaceRecord::id);
-    const auto heard = parts_.reports.heard().find(shard.id);
-    const bool is_heard = heard != parts_.reports.heard().end();
-    const std::string doing = parts_.merger.doing(shard.id);
+    const HeardShard* heard = parts_.reports.lately(shard.id);
+    const bool is_heard = heard != nullptr;
+    const NodeReport* leader = is_heard ? parts_.nodes.of(heard->leader) : nullptr;
+    const bool is_hot = leader != nullptr && leader->hot_keys.contains(shard.id);
     Json copies = Json::array();
     for (const model::Holder& holder : shard.holders) {
       copies.push_back(name_of(holder.node));
     }
-    list.push_back(
-        {{"id", shard.id.value()},
-         {"keyspace", keyspace == now.directory.keyspaces.end() ? "" : keyspace->name},
-         {"range", range_text(shard.bounds)},
-         {"epoch", shard.bounds.epoch.value()},
-         {"leader", is_heard ? Json(name_of(heard->second.leader)) : Json()},
-         {"copies", std::move(copies)},
-         {"operations", is_heard ? Json(heard->second.report.operations) : Json()},
-         {"bytes", is_heard ? Json(heard->second.report.bytes) : Json()},
-         {"doing", doing.empty() ? parts_.orders.text_of(now.directory, shard.id) : doing}});
+    list.push_back({{"id", shard.id.value()},
+                    {"keyspace", keyspace == now.directory.keyspaces.end() ? "" : keyspace->name},
+                    {"range", range_text(shard.bounds)},
+                    {"epoch", shard.bounds.epoch.value()},
+                    {"leader", is_heard ? Json(name_of(heard->leader)) : Json()},
+                    {"copies", std::move(copies)},
+                    {"operations", is_heard ? Json(heard->report.operations) : Json()},
+                    {"bytes", is_heard ? Json(heard->report.bytes) : Json()},
+                    {"hot_key", is_hot ? Json(printable(leader->hot_keys.at(shard.id))) : Json()},
+                    {"doing", doing(shard.id, now.directory)}});
   }
   on_reply(to_text(Json{{"shards", std::move(list)}}));
 }
@@ -82,6 +101,10 @@ void KeyspaceRequests::split(const std::string& body, ReadDirectory now, OnReply
            fmt::format("'at' must say where: a {} inside {}",
                        parent->bounds.partition == model::Partition::slots ? "slot" : "key",
                        range_text(parent->bounds)));
+    return;
+  }
+  if (base::Status whole = check_cut(parent->bounds.partition, position); !whole.has_value()) {
+    on_reply(std::unexpected(std::move(whole).error()));
     return;
   }
   const bool is_being_split =

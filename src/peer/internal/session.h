@@ -96,6 +96,7 @@ class Session final : public port::StreamHandler {
   void object(std::string text) { objection_ = std::move(text); }
   [[nodiscard]] base::Duration round_trip() const { return round_trip_; }
   [[nodiscard]] std::size_t pending_bytes() const;
+  [[nodiscard]] std::uint64_t written_bytes() const { return written_; }
   // Of the body of a frame that the other side takes.
   [[nodiscard]] std::size_t frame_bytes_max() const;
   [[nodiscard]] const std::string& address() const { return address_; }

@@ -220,6 +220,7 @@ std::vector<PeerConnectionStatus> TransportImpl::status() const {
     one.failure = peer.failed ? reason_of(peer.failure) : std::string();
     for (const Session* session : peer.out) {
       one.queued_bytes += session != nullptr ? session->pending_bytes() : 0;
+      one.sent_bytes += session != nullptr ? session->written_bytes() : 0;
     }
     if (peer.up) {
       one.version = peer.out[kControl]->version();

@@ -51,7 +51,7 @@ std::uint64_t raise_open_files_limit() {
   return ::setrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : before;
 }
 
-node::ProcessUsage LinuxProcess::sample() {
+node::ProcessUsage LinuxProcess::sample_load() {
   node::ProcessUsage usage;
   usage.process_id = static_cast<std::uint64_t>(::getpid());
   std::ifstream statm("/proc/self/statm");
@@ -66,6 +66,11 @@ node::ProcessUsage LinuxProcess::sample() {
     usage.cpu_system_seconds = seconds(used.ru_stime);
     usage.peak_bytes = static_cast<std::uint64_t>(used.ru_maxrss) * 1024;
   }
+  return usage;
+}
+
+node::ProcessUsage LinuxProcess::sample() {
+  node::ProcessUsage usage = sample_load();
   usage.open_files = count_entries("/proc/self/fd");
   usage.threads = count_entries("/proc/self/task");
   return usage;

@@ -21,6 +21,7 @@ class LinuxProcess final : public node::ProcessInfo {
   LinuxProcess(const net::Reactor& reactor, const Encryption& encryption)
       : reactor_(reactor), encryption_(encryption) {}
   [[nodiscard]] node::ProcessUsage sample() override;
+  [[nodiscard]] node::ProcessUsage sample_load() override;
   void append_metrics(base::MetricsText& out) override;
 
  private:

@@ -1,0 +1,38 @@
+#include "cli/internal/placement_summary.h"
+
+#include "cli/internal/admin_client.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <utility>
+
+namespace ostraka::cli {
+
+std::string placement_summary(const nlohmann::ordered_json& answer) {
+  const auto number = [&answer](const char* key) {
+    const auto at = answer.find(key);
+    return at != answer.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
+  };
+  if (number("shards") == 0) {
+    return {};
+  }
+  std::string text = fmt::format("shards: {}", number("shards"));
+  for (const auto& [key, meaning] : {std::pair{"without_leader", "without leader"},
+                                     {"under_replicated", "with too few copies"},
+                                     {"copying", "being copied"}}) {
+    if (number(key) != 0) {
+      text += fmt::format(", {} {}", number(key), meaning);
+    }
+  }
+  if (const auto uneven = answer.find("uneven_percent"); uneven != answer.end()) {
+    text += fmt::format("\nfurthest from even: copies {} %, leaders {} %, load {} %",
+                        cell(*uneven, "copies"), cell(*uneven, "leaders"), cell(*uneven, "load"));
+  }
+  for (const auto& lack : answer.value("shortcomings", nlohmann::ordered_json::array())) {
+    text += "\n" + (lack.is_string() ? lack.get<std::string>() : lack.dump());
+  }
+  return text + "\n";
+}
+
+}  // namespace ostraka::cli

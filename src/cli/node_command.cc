@@ -1,0 +1,208 @@
+// node: nodes as holders of shards; over HTTP to any node.
+#include "cli/commands.h"
+#include "cli/internal/admin_client.h"
+#include "cli/internal/placement_summary.h"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr auto kDrainLook = std::chrono::milliseconds(250);
+// Without an answer: the cluster may be choosing a leader.
+constexpr auto kDrainPatience = std::chrono::seconds(20);
+
+Json in_megabytes(Json nodes) {
+  for (Json& node : nodes) {
+    for (const std::string figure : {"memory", "disk_used", "disk_free", "sent"}) {
+      if (const Json bytes = node.value(figure + "_bytes", Json()); bytes.is_number()) {
+        node[figure + "_mb"] = fmt::format("{:.1f}", bytes.get<double>() / (1 << 20));
+      }
+    }
+  }
+  return nodes;
+}
+
+class NodeCommand final : public Command {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("node", "Nodes as holders of shards");
+    app->require_subcommand(1);
+    list_ = app->add_subcommand("list", "Show how many copies and leaderships each has");
+    drain_ = app->add_subcommand("drain", "Move every copy away from a node, while it serves");
+    undrain_ = app->add_subcommand("undrain", "Let a drained node take shards again");
+    remove_ = app->add_subcommand("remove", "Drain a node, then remove it from the cluster");
+    label_ = app->add_subcommand("label", "Say where a node stands, as zone=a host=m7");
+    for (CLI::App* each : {list_, drain_, undrain_, remove_, label_}) {
+      endpoint_.declare(*each);
+    }
+    for (CLI::App* each : {drain_, undrain_, remove_, label_}) {
+      each->add_option("name,--name", name_, "Name of the node")->required();
+    }
+    list_->add_flag(
+        "--load", shows_load_,
+        "Instead: processor, memory, disk; and what is sent, read and written a second");
+    drain_->add_flag("--no-wait", no_wait_,
+                     "Only give the order; 'ostraka node list' shows the rest");
+    label_->add_option("labels", labels_, "LABEL=VALUE …; they replace those it had");
+    list_->footer("Example: ostraka node list");
+    drain_->footer(
+        "When this command is stopped the copies go on leaving.\nExample: ostraka node drain n2");
+    undrain_->footer("Example: ostraka node undrain n2");
+    remove_->footer(
+        "When this command is stopped the node stays a member, and is drained.\nExample: ostraka "
+        "node remove n2");
+    label_->footer("Example: ostraka node label n2 zone=a host=m7");
+    app->footer(
+        "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
+        "Examples:\n  ostraka node list\n  ostraka node drain n2\n  ostraka node remove n2\n"
+        "  ostraka node label n2 zone=a host=m7");
+    return app;
+  }
+
+  int run() override {
+    if (list_->parsed()) {
+      return list();
+    }
+    Json answer;
+    int code = change(answer);
+    if (code == kExitOk && (remove_->parsed() || (drain_->parsed() && !no_wait_))) {
+      code = await_drained();
+    }
+    if (code == kExitOk && remove_->parsed()) {
+      code = ask(
+          endpoint_,
+          {.method = "POST", .path = "/admin/member/remove", .body = to_body({{"name", name_}})},
+          answer);
+    }
+    if (code != kExitOk) {
+      return code;
+    }
+    if (endpoint_.json) {
+      fmt::print("{}\n", answer.dump());
+    } else if (remove_->parsed()) {
+      fmt::print("{} is removed\n", name_);
+    } else {
+      print_table(flat(Json::array({answer})), {"name", "draining", "labels"});
+    }
+    return kExitOk;
+  }
+
+ private:
+  int list() {
+    Json answer;
+    if (const int code = ask(endpoint_, {.path = "/admin/nodes"}, answer); code != kExitOk) {
+      return code;
+    }
+    const Json nodes = answer.value("nodes", Json::array());
+    if (endpoint_.json) {
+      fmt::print("{}\n", answer.dump());
+    } else if (shows_load_) {
+      print_table(in_megabytes(nodes), {"name", "processor_percent", "memory_mb", "disk_used_mb",
+                                        "disk_free_mb", "sent_mb", "reads", "writes"});
+    } else {
+      print_table(flat(nodes), {"name", "copies", "leads", "operations", "draining", "labels"});
+      fmt::print("{}", placement_summary(answer));
+    }
+    return kExitOk;
+  }
+
+  int change(Json& answer) {
+    Json body{{"name", name_}};
+    if (label_->parsed()) {
+      body["labels"] = Json::object();
+    } else {
+      body["draining"] = !undrain_->parsed();
+    }
+    for (const std::string& label : labels_) {
+      const std::size_t equals = label.find('=');
+      if (equals == 0 || equals == std::string::npos) {
+        complain("'" + label + "' is not LABEL=VALUE");
+        return kExitUsage;
+      }
+      body["labels"][label.substr(0, equals)] = label.substr(equals + 1);
+    }
+    return ask(endpoint_, {.method = "POST", .path = "/admin/node/change", .body = to_body(body)},
+               answer);
+  }
+
+  int await_drained() {
+    for (auto answered = std::chrono::steady_clock::now();;
+         std::this_thread::sleep_for(kDrainLook)) {
+      const Answer answer = ask_quietly(endpoint_, {.path = "/admin/nodes"});
+      const auto now = std::chrono::steady_clock::now();
+      if (answer.code == kExitOk) {
+        answered = now;
+        if (const std::optional<int> code = tell_progress(answer.json)) {
+          return *code;
+        }
+      } else if (now - answered > kDrainPatience) {
+        complain(answer.complaint);
+        return kExitUnknown;
+      }
+    }
+  }
+
+  // The exit code, when there is nothing more to wait for.
+  std::optional<int> tell_progress(const Json& answer) {
+    const Json nodes = answer.value("nodes", Json::array());
+    const auto node = std::find_if(nodes.begin(), nodes.end(), [this](const Json& each) {
+      return cell(each, "name") == name_;
+    });
+    if (node == nodes.end() || node->value("draining", Json()) != true) {
+      complain(name_ + " was removed or taken back meanwhile");
+      return kExitFailed;
+    }
+    const std::string copies = cell(*node, "copies");
+    std::string text = fmt::format("copies left on {}: {}", name_, copies);
+    if (const std::string unled = cell(answer, "without_leader"); unled != "0") {
+      text += fmt::format("; shards that cannot move for want of a leader: {}", unled);
+    }
+    if (!endpoint_.json && std::exchange(shown_, text) != text) {
+      fmt::print("{}\n", text);
+      std::fflush(stdout);
+    }
+    if (copies == "0") {
+      return kExitOk;
+    }
+    if (cell(*node, "irreplaceable") == copies) {
+      complain(
+          fmt::format("no other node is free for the copies of {0}: they leave when one joins; "
+                      "'ostraka node undrain {0}' takes the order back",
+                      name_));
+      return kExitFailed;
+    }
+    return std::nullopt;
+  }
+
+  AdminEndpoint endpoint_;
+  std::string name_;
+  std::vector<std::string> labels_;
+  bool shows_load_ = false;
+  bool no_wait_ = false;
+  std::string shown_;  // of the progress, last
+  CLI::App* list_ = nullptr;
+  CLI::App* drain_ = nullptr;
+  CLI::App* undrain_ = nullptr;
+  CLI::App* remove_ = nullptr;
+  CLI::App* label_ = nullptr;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> make_node_command() { return std::make_unique<NodeCommand>(); }
+
+}  // namespace ostraka::cli

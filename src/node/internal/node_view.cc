@@ -1,0 +1,131 @@
+#include "node/internal/node_view.h"
+
+#include "placement/overview.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct Holdings {
+  std::size_t copies = 0;
+  std::size_t irreplaceable = 0;  // no node is left that could take them
+  std::size_t leads = 0;
+  double operations = 0;
+};
+
+bool votes_in(const placement::ShardPicture& shard, model::NodeId node) {
+  const auto copy = std::ranges::find(shard.replicas, node, &placement::ReplicaPicture::node);
+  return copy != shard.replicas.end() && copy->voter;
+}
+
+std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
+                                              const placement::Picture& picture) {
+  std::map<model::NodeId, Holdings> all;
+  for (const model::ShardRecord& shard : directory.shards) {
+    for (const model::Holder& holder : shard.holders) {
+      all[holder.node].copies += shard.expected || shard.merged ? 0 : 1;
+    }
+  }
+  for (const placement::ShardPicture& shard : picture.shards) {
+    if (shard.leader.is_none()) {
+      continue;
+    }
+    ++all[shard.leader].leads;
+    all[shard.leader].operations += shard.reads + shard.writes;
+    const bool has_room = std::ranges::any_of(picture.nodes, [&shard](const auto& node) {
+      return !node.draining && !node.given_up && !votes_in(shard, node.id);
+    });
+    // An even number votes while one takes the place of another.
+    const bool is_changing =
+        std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter) % 2 == 0;
+    for (const placement::ReplicaPicture& copy : shard.replicas) {
+      all[copy.node].irreplaceable += copy.voter && !has_room && !is_changing ? 1 : 0;
+    }
+  }
+  return all;
+}
+
+void add_load(const NodeReport& report, Json& row) {
+  row["processor_percent"] = report.processor / 10;
+  row["memory_bytes"] = report.memory;
+  row["disk_used_bytes"] = report.disk_used;
+  row["disk_free_bytes"] = report.disk_free;
+  row["sent_bytes"] = report.sent;
+  row["reads"] = report.reads;
+  row["writes"] = report.writes;
+}
+
+}  // namespace
+
+Json view_of_nodes(const std::vector<model::Member>& members, const model::Directory& directory,
+                   const placement::Picture& picture, const NodeReports& reports) {
+  std::map<model::NodeId, Holdings> holdings = holdings_of(directory, picture);
+  Json list = Json::array();
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const placement::NodePicture& node = picture.nodes[i];
+    const Holdings& held = holdings[node.id];
+    Json row{{"name", members[i].name},
+             {"copies", held.copies},
+             {"leads", held.leads},
+             {"operations", std::llround(held.operations)},
+             {"draining", node.draining},
+             {"labels", node.labels},
+             {"irreplaceable", held.irreplaceable}};
+    if (const NodeReport* report = reports.of(node.id)) {
+      add_load(*report, row);
+    }
+    list.push_back(std::move(row));
+  }
+  Json lacks = Json::array();
+  for (const placement::Shortcoming& lack : placement::shortcomings(picture)) {
+    lacks.push_back(lack.text);
+  }
+  const placement::Overview overview = placement::overview(picture);
+  return {{"nodes", std::move(list)},
+          {"shards", overview.shards},
+          {"without_leader", overview.without_leader},
+          {"under_replicated", overview.under_replicated},
+          {"copying", overview.copying},
+          {"uneven_percent",
+           {{"copies", std::lround(100 * overview.evenness.copies)},
+            {"leaders", std::lround(100 * overview.evenness.leaders)},
+            {"load", std::lround(100 * overview.evenness.load)}}},
+          {"shortcomings", std::move(lacks)}};
+}
+
+std::string need_of(const model::Member& member, const placement::Picture& picture,
+                    const std::set<model::NodeId>& silent) {
+  if (silent.contains(member.id)) {
+    return {};
+  }
+  std::set<model::NodeId> staying;
+  for (const placement::NodePicture& node : picture.nodes) {
+    if (node.id != member.id && !silent.contains(node.id)) {
+      staying.insert(node.id);
+    }
+  }
+  for (const placement::ShardPicture& shard : picture.shards) {
+    const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter);
+    const auto left = std::ranges::count_if(shard.replicas, [&staying](const auto& copy) {
+      return copy.voter && staying.contains(copy.node);
+    });
+    if (votes_in(shard, member.id) && 2 * left <= voters) {
+      return fmt::format(
+          "without '{0}' shard {1} would have {2} of its {3} copies, which is no majority: "
+          "'ostraka node remove {0}' moves its copies away first",
+          member.name, shard.id.value(), left, voters);
+    }
+  }
+  return {};
+}
+
+}  // namespace ostraka::node

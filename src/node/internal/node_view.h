@@ -1,0 +1,30 @@
+// Nodes as holders of shards, for operators: what each has and does, and whether it may go.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "model/directory.h"
+#include "model/membership.h"
+#include "node/internal/node_reports.h"
+#include "placement/picture.h"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::node {
+
+// The answer to /admin/nodes. The picture has the nodes in the order of `members`.
+[[nodiscard]] nlohmann::ordered_json view_of_nodes(const std::vector<model::Member>& members,
+                                                   const model::Directory& directory,
+                                                   const placement::Picture& picture,
+                                                   const NodeReports& reports);
+
+// Why shards need the member, and what helps; empty when each has a majority without it, or when it
+// is silent itself: then nothing gets worse.
+[[nodiscard]] std::string need_of(const model::Member& member, const placement::Picture& picture,
+                                  const std::set<model::NodeId>& silent);
+
+}  // namespace ostraka::node

@@ -1,0 +1,216 @@
+// Where copies go and stay, on whole nodes: labels, full disks, the rate of copying, nodes that
+// leave, and a controller that is away or out of date.
+#include "node/internal/shard_report.h"
+#include "node/internal/shard_steps.h"
+#include "node/keyspaces_world_test.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+
+namespace ostraka::node::testing {
+namespace {
+
+using ::testing::HasSubstr;
+
+class PlacingTest : public KeyspacesTest {
+ protected:
+  static constexpr model::ShardId kFirst{2};
+
+  void pass(Duration time) { scheduler_.run_until(scheduler_.now() + time); }
+  void join(std::size_t index, std::map<std::string, std::string> labels = {}) {
+    Options options = joining("n1:7");
+    options.labels = std::move(labels);
+    start(index, std::move(options));
+    ASSERT_TRUE(run_until([&] { return machines_[index]->ready; }));
+    pass(Duration::seconds(1));
+  }
+  void change(const std::string& node, const std::string& fields) {
+    ASSERT_THAT(post(0, "node/change", R"({"name":")" + node + "\"," + fields + "}"),
+                HasSubstr(" 200 "));
+  }
+  void create_slots(const std::string& fields) { create(std::string(kSessions) + "," + fields); }
+  store::Store& store(std::size_t index) { return *machines_[index]->node->store(); }
+  std::size_t who_leads() {
+    std::size_t index = 0;
+    while (led(index) == 0) {
+      ++index;
+    }
+    return index;
+  }
+  // One shard on n3, n4 and n5: of the home shard's voters it needs one at most.
+  void create_apart_from_home() {
+    start_cluster();
+    join(3);
+    join(4);
+    change("n1", R"("draining":true)");
+    change("n2", R"("draining":true)");
+    create_slots(R"("shards":1)");
+    fill(18, 3);
+  }
+};
+
+TEST_F(PlacingTest, ZonesAreKeptApartUnasked) {
+  start_cluster();
+  join(3, {{"zone", "c"}});
+  change("n1", R"("labels":{"zone":"a"})");
+  change("n2", R"("labels":{"zone":"a"})");
+  change("n3", R"("labels":{"zone":"b"})");
+  create_slots(R"("shards":4)");
+  pass(Duration::seconds(1));
+  EXPECT_EQ(pieces(0).size() + pieces(1).size(), 4U);
+}
+
+TEST_F(PlacingTest, LabelsGivenLaterOutlastThoseOfTheStart) {
+  start_cluster();
+  join(3, {{"zone", "first"}});
+  ASSERT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("zone":"first")"));
+  change("n4", R"("labels":{"zone":"later"})");
+  pass(Duration::seconds(6));
+  EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("zone":"later")"));
+}
+
+TEST_F(PlacingTest, ALargerNodeGetsMore) {
+  start_cluster();
+  EXPECT_THAT(post(0, "node/change", R"({"name":"n1","labels":{"capacity":"nan"}})"),
+              HasSubstr("must be a number"));
+  change("n1", R"("labels":{"capacity":"4"})");
+  create_slots(R"("shards":6,"replicas":1)");
+  EXPECT_EQ(pieces(0).size(), 4U);
+}
+
+TEST_F(PlacingTest, ANodeWhoseDiskIsFullGetsNothing) {
+  start_cluster();
+  change("n1", R"("draining":false)");
+  const std::size_t full = (*leader() + 1) % 3;
+  sim_ports::SimDisk& disk = *machines_[full]->disk;
+  disk.set_capacity(disk.used_bytes());
+  pass(Duration::seconds(3));
+  create_slots(R"("shards":6,"replicas":1)");
+  EXPECT_EQ(pieces((full + 1) % 3).size() + pieces((full + 2) % 3).size(), 6U);
+}
+
+TEST_F(PlacingTest, CopyingKeepsToItsRate) {
+  for (std::size_t i = 0; i < 3; ++i) {
+    Options options = member();
+    options.store.snapshot_chunk_bytes = 1'000;
+    options.store.copy_bytes_per_second = 10'000;
+    start(i, std::move(options));
+  }
+  ASSERT_TRUE(run_until([this] { return leader().has_value(); }));
+  create_slots(R"("shards":1,"replicas":1)");
+  const std::size_t holder = who_leads();
+  for (char letter = 'a'; letter < 'd'; ++letter) {
+    ASSERT_EQ(add(holder, 18, std::string(10'000, letter), 1), 1);
+  }
+  change(machines_[holder]->name, R"("draining":true)");
+  ASSERT_TRUE(run_until([&] { return store(holder).status().snapshots_sending > 0; }));
+  pass(Duration::milliseconds(2'800));
+  EXPECT_EQ(store(holder).status().snapshots_sent, 0U);
+  EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr("copied to n"));
+  pass(Duration::milliseconds(500));
+  EXPECT_EQ(store(holder).status().snapshots_sent, 1U);
+}
+
+TEST_F(PlacingTest, ALargeShardIsCutThoughNobodyAsksIt) {
+  start_cluster();
+  create_slots(R"("shards":1,"replicas":1,"split_bytes":1000000)");
+  const std::size_t holder = who_leads();
+  for (char letter = 'a'; letter < 'u'; ++letter) {
+    ASSERT_EQ(add(holder, 18, std::string(60'000, letter), 1), 1);
+  }
+  EXPECT_TRUE(run_until([&] { return pieces(holder).size() == 2; }));
+}
+
+TEST_F(PlacingTest, WhoHasTheOnlyCopyIsNotRemoved) {
+  start_cluster();
+  create_slots(R"("shards":3,"replicas":1)");
+  EXPECT_THAT(post(0, "member/remove", R"({"name":"n3"})"), HasSubstr("ostraka node remove n3"));
+  change("n3", R"("draining":true)");
+  ASSERT_TRUE(run_until([this] { return pieces(2).empty(); }));
+  EXPECT_THAT(post(0, "member/remove", R"({"name":"n3"})"), HasSubstr(" 200 "));
+}
+
+TEST_F(PlacingTest, NoCutPartsATag) {
+  start_cluster();
+  const std::string range = R"("name":"o","database":17,"partition":"range")";
+  EXPECT_THAT(post(0, "keyspace/create", "{" + range + R"(,"split_at":["{u}m"]})"),
+              HasSubstr("cut at '{u}'"));
+  create(range);
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2,"at":"{u}m"})"), HasSubstr("cut at '{u}'"));
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2,"at":"{u}"})"), HasSubstr(" 200 "));
+  EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr("split, gives 3"));
+}
+
+TEST_F(PlacingTest, AShardWithoutMajorityIsListedWithoutLeader) {
+  create_apart_from_home();
+  machines_[3]->crash();
+  machines_[4]->crash();
+  pass(Duration::seconds(6));
+  EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr(R"("leader":null)"));
+  EXPECT_THAT(ask(0, "GET", "keyspaces"), HasSubstr(R"("led":0)"));
+}
+
+TEST_F(PlacingTest, ShardsServeAndFailOverWhileNobodyControls) {
+  create_apart_from_home();
+  machines_[0]->crash();
+  machines_[1]->crash();
+  pass(Duration::seconds(2));
+  ASSERT_FALSE(leader().has_value());
+  const std::size_t lost = who_leads();
+  const std::size_t other = lost == 3 ? 4 : 3;
+  EXPECT_EQ(add(other, 18, "n", 1), 1);
+  machines_[lost]->crash();
+  EXPECT_EQ(add(other, 18, "n", 1), 2);
+  start(0, member());
+  start(1, member());
+  ASSERT_TRUE(run_until([this] { return leader().has_value() && machines_[0]->ready; }));
+  change("n1", R"("draining":false)");
+  EXPECT_TRUE(run_until([this] { return pieces(0).size() == 1; }));
+}
+
+TEST_F(PlacingTest, AStepThatWasJudgedByOtherMembersIsRefused) {
+  start_cluster();
+  create_slots(R"("shards":1)");
+  fill(18, 1);
+  const std::size_t leading = who_leads();
+  const model::Configuration now = store(leading).find(kFirst)->protocol().configuration();
+  const auto outcome_by = [&](const model::Configuration& judged) {
+    const model::Member& heir = now.voters[(leading + 1) % 3];
+    std::optional<base::Status> outcome;
+    carry_out(store(leading),
+              {.kind = ShardStepKind::transfer,
+               .shard = kFirst,
+               .configuration = fingerprint_of(judged),
+               .nodes = {{heir.id, heir.incarnation}}},
+              [&outcome](base::Status status) { outcome = std::move(status); });
+    EXPECT_TRUE(run_until([&outcome] { return outcome.has_value(); }));
+    return outcome->has_value() ? "done" : base::name_of(outcome->error().code);
+  };
+  model::Configuration older = now;
+  older.voters.pop_back();
+  EXPECT_EQ(outcome_by(older), "stale_epoch");
+  EXPECT_EQ(outcome_by(now), "done");
+}
+
+TEST_F(PlacingTest, AStepThatComesAgainIsLoggedOnce) {
+  start_cluster();
+  create_slots(R"("shards":3)");
+  const std::size_t leading = (*leader() + 1) % 3;
+  for (int round = 0; round < 4; ++round) {
+    ASSERT_TRUE(run_until([&] { return led(leading) == 1; }));
+    pass(Duration::milliseconds(100));
+    for (const model::ShardId shard : pieces(leading)) {
+      store(leading).find(shard)->transfer_leadership(machines_[*leader()]->node->id(),
+                                                      [](const base::Status&) {});
+    }
+    ASSERT_TRUE(run_until([&] { return led(leading) == 0; }));
+  }
+  // Three times one of two shards was handed back.
+  EXPECT_THAT(machines_[*leader()]->log.count("to spread the leaders"), ::testing::AnyOf(1U, 2U));
+}
+
+}  // namespace
+}  // namespace ostraka::node::testing

@@ -1,0 +1,75 @@
+"""Load that falls on one shard is found, cut and spread over the nodes without an operator; a
+single key that has nearly all of it is named."""
+
+import contextlib
+import itertools
+import sys
+import threading
+
+from harness import Cluster, RedisError, wait_until
+from shards_test import ostraka, shards
+from workload import seeded
+
+SPLIT_OPS = 300
+AT_ONCE, PAUSE_SECONDS = 100, 0.05  # the load is some times SPLIT_OPS, and leaves others room
+
+
+@contextlib.contextmanager
+def load(node, database, next_command):
+    ending, errors = threading.Event(), []
+
+    def run():
+        with node.client() as client:
+            while not ending.wait(PAUSE_SECONDS):
+                commands = [("SELECT", database)] + [next_command() for _ in range(AT_ONCE)]
+                errors.extend(r for r in client.pipeline(commands) if isinstance(r, RedisError))
+
+    thread = threading.Thread(target=run, daemon=True)
+    thread.start()
+    try:
+        yield
+        assert thread.is_alive(), "the client's connection broke"
+    finally:
+        ending.set()
+        thread.join()
+    assert not errors, errors[:3]
+
+
+def check_spread(node, name, database, next_command):
+    ostraka(node, "keyspace", "create", name, "--db", str(database), "--partition", "range",
+            "--split-ops", str(SPLIT_OPS))
+    with load(node, database, next_command):
+        wait_until(lambda: len({shard["leader"] for shard in shards(node, name)} - {None}) == 3,
+                   60, f"{name} is led by all nodes")
+    listed = ostraka(node, "shard", "list", "--keyspace", name)
+    ostraka(node, "keyspace", "drop", name, "--yes")
+    return listed
+
+
+def check_hot_key(node, rng):
+    ostraka(node, "keyspace", "create", "one", "--db", "20", "--partition", "slots", "--shards",
+            "1", "--split-ops", str(SPLIT_OPS))
+    with load(node, 20, lambda: ("GET", "famous\n" if rng.random() < 0.98 else rng.random())):
+        wait_until(lambda: any(shard["hot_key"] for shard in shards(node, "one")), 60, "a hot key")
+        assert "famous\\x0a" in ostraka(node, "shard", "list")
+        assert "PROCESSOR" in ostraka(node, "node", "list", "--load").upper()
+        assert len(shards(node, "one")) == 1
+    assert "no other node is free" in ostraka(node, "node", "remove", "n3", code=1)
+
+
+def main():
+    rng, counter = seeded(), itertools.count()
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        node = cluster.wait_for_leader()
+        # The chance of a rank is as one over it.
+        check_spread(node, "zipfian", 17, lambda: ("GET", f"{int(10 ** (5 * rng.random())):06}"))
+        listed = check_spread(node, "prefix", 18, lambda: (
+            "SET", f"{'hot:' if rng.random() < 0.9 else ''}{rng.randrange(1000)}", 1))
+        assert "[hot:" in listed
+        check_spread(node, "sequential", 19, lambda: ("SET", f"{next(counter):09}", 1))
+        check_hot_key(node, rng)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
