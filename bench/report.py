@@ -5,12 +5,15 @@ bench/targets.py.
 """
 import statistics
 
+import reshape
+
 OURS = ("ostraka", "multi-paxos", "zab")  # Ostraka under Raft, and under its other engines
 CLIENT_LIMIT_US = 10   # CPU-us an operation; above, a peer's row measures the client
 IN_FLIGHT_JUDGED = 64  # where the limit applies
 UNSENT_SHARE = 0.01    # of an open loop: more, and its latencies say nothing
 EVENTS = ("failover", "stopped", "transfer")
-OWN_SHAPE = ("idle", "restart", "growth", *EVENTS)  # rows whose reports are not those of a load
+# Rows whose reports are not those of a load.
+OWN_SHAPE = ("idle", "restart", "growth", "reshape", *EVENTS)
 MAY_FAIL = ("failover", "stopped", "overload")  # an error is an answer there
 LOAD_FIGURES = {"rate": "throughput", "p99": "p99_ms", "server CPU": "server_cpu_us_per_op"}
 FIGURES = {**{row: {"gap": "gap_ms"} for row in EVENTS},
@@ -159,6 +162,8 @@ def line(row_text, name, report):
         return head + event_line(report)
     if "points" in report:
         return f"{head} {growth_text(report)}"
+    if "clusters" in report:
+        return f"{head} {reshape.text(report)}"
     if "cpu_percent" in report:
         return (f"{head} resident {report['resident_mb']:.1f} MB"
                 f"   CPU {report['cpu_percent']:.2f} % of a core")
@@ -206,6 +211,8 @@ def cell(row, reports):
                 f"{first['killed_seconds']:.1f} s; {first['resident_mb']:.0f} MB")
     if row == "growth":
         return growth_text(reports[0])
+    if row == "reshape":
+        return reshape.text(reports[0])
     if row == "overload":
         first = reports[0]
         return (f"{100 * first['goodput_share']:.0f} % of {first['capacity']:,.0f}/s, back after "

@@ -8,6 +8,7 @@ import tempfile
 import unittest
 
 import report
+import reshape
 import rows
 import targets
 from systems import Etcd, Ostraka, Zookeeper
@@ -45,6 +46,15 @@ def restart(**other):
             "killed_seconds": 8.0, **other}
 
 
+def reshaped(longest=20.0):
+    seconds = [{"p99_ms": 5.0, "max_ms": most} for most in (900.0, 9.0, longest, 900.0)]
+    load = dict(per_second=seconds, operations=9, errors=0, busy=0, unsent=0, first_error="",
+                checked=9, unchecked=0, lost=0)
+    names = ("nothing", "split", "merge", "transfer", "move", "drain", "node added")
+    return {"clusters": [{"nodes": 3, "offered": 9,
+                          "steps": dict.fromkeys(names, reshape.judge(load, 0.5))}]}
+
+
 def growth(many=900.0):
     def point(nodes, keys, rate, cache_mb=None):
         return {"nodes": nodes, "keys": keys, "cache_mb": cache_mb,
@@ -63,7 +73,8 @@ def big():
 EVERY_KIND = {"idle": {"resident_mb": 20.0, "cpu_percent": 0.5}, "set64": load(), "big": big(),
               "timeline": timeline(), "overload": overload(), "elections": load(),
               "failover": {"events": [kill()]}, "stopped": {"events": [kill()]},
-              "transfer": {"events": [kill()]}, "restart": restart(), "growth": growth()}
+              "transfer": {"events": [kill()]}, "restart": restart(), "growth": growth(),
+              "reshape": reshaped()}
 
 
 def target(results, beginning):
@@ -164,6 +175,11 @@ class Targets(unittest.TestCase):
             results = {"restart": {"ostraka": [restart(keys=keys)]}}
             self.assertEqual(target(results, "restart with 10 million keys: seconds after a")[2],
                              met)
+
+    def test_a_change_is_judged_by_its_seconds_and_the_next(self):
+        for longest, met in ((50.0, True), (51.0, False)):
+            figures = targets.Figures({"reshape": {"ostraka": [reshaped(longest)]}})
+            self.assertEqual(targets.reshape_targets(figures)[0][1:], (longest, met))
 
     def test_growth_may_be_logarithmic(self):
         for many, met in ((840.0, True), (820.0, False)):  # log 10^5 / log 10^6 = 0.833

@@ -4,14 +4,18 @@
 systems that the row is made for (default: every one that it makes sense for); `once`: not repeated
 by --runs; `alone`: brings its own clusters.
 """
+import argparse
+import itertools
 import json
 import os
 import signal
 import subprocess
 import sys
 import time
+from typing import Callable
 
 import machine
+import reshape
 from systems import OSTRAKA, SYSTEMS
 
 KEY_BYTES = 16
@@ -56,6 +60,7 @@ ROWS = {
                 text="SET of 1 MiB, 4 clients"),
     "restart": dict(only=OURS, once=True, alone=True, text="restart with all keys"),
     "growth": dict(only=OURS, once=True, alone=True, text="more nodes, more keys, more shards"),
+    "reshape": dict(only=OURS, once=True, alone=True, text="shards and nodes change at 70 %"),
 }
 EVENTS = ("transfer", "stopped", "failover")
 LOADS = ("get64", "getf64", "getstale64", "set1", "set64", "set256", "set64p16", "mix64", "big",
@@ -278,13 +283,13 @@ def of_load(result):
 
 
 def run_shards(name, folder, args, shards):
-    """One keyspace in so many shards on three nodes; clients are connected to all of them. Busy
-    shards are split and quiet ones merged meanwhile: `shards_after`."""
+    """One keyspace in so many shards on three nodes; clients are connected to all of them. It is
+    neither split nor merged meanwhile."""
     system = SYSTEMS[name](os.path.join(folder, f"shards-{shards}"))
     where = dict(who="all", database=KEYSPACE_DATABASE)
     system.start()
     try:
-        system.create_keyspace(KEYSPACE_DATABASE, shards)
+        system.create_keyspace(KEYSPACE_DATABASE, shards, "--split-ops", "0", "--split-bytes", "0")
         preload(system, min(args.growth_keys), **where)
         idle = run_idle(system, None, args)
         rates = {row: load(system, {**ROWS[row], **where}, args, keys=min(args.growth_keys))
@@ -320,12 +325,40 @@ def run_growth(name, folder, args):
             "shards": [run_shards(name, folder, args, count) for count in args.growth_shards]}
 
 
+def reshape_cluster(name: str, folder: str, args: argparse.Namespace, nodes: int) -> reshape.Report:
+    system = SYSTEMS[name](os.path.join(folder, str(nodes)), nodes)
+    system.add_flags("--dead-after", str(reshape.DEAD_AFTER_SECONDS))
+    where = dict(who="all", database=KEYSPACE_DATABASE)
+    numbers = itertools.count(1)
+
+    def begin_load(seconds: float) -> Callable[[], reshape.Report]:
+        process = bench(system, {**ROWS["timeline"], **where},
+                        ["--keys", next(numbers) * KEYS_AN_EVENT, "--check-writes",
+                         "--rate", f"{offered:.0f}", "--duration", seconds])
+        return lambda: finish(process)
+
+    system.start()
+    try:
+        system.create_keyspace(KEYSPACE_DATABASE, reshape.SHARDS[nodes], "--split-ops", "0")
+        preload(system, min(args.growth_keys), **where)
+        capacity = load(system, {**FULL, **where}, args, seconds=max(args.seconds / 4, 2))
+        offered = TIMELINE_SHARE * capacity["throughput"]
+        return {"nodes": nodes, "offered": offered,
+                "steps": reshape.measure(system, begin_load, args.seconds)}
+    finally:
+        system.stop()
+
+
+def run_reshape(name: str, folder: str, args: argparse.Namespace) -> reshape.Report:
+    return {"clusters": [reshape_cluster(name, folder, args, nodes) for nodes in reshape.SHARDS]}
+
+
 RUN = {**{row: load for row in LOADS}, "idle": run_idle, "big": run_big,
        "timeline": run_timeline, "overload": run_overload, "elections": run_elections,
        "failover": run_events(kill_leader, "kills"),
        "stopped": run_events(stop_leader, "kills", "stop_seconds"),
        "transfer": run_events(transfer_leader, "transfers"),
-       "restart": run_restart, "growth": run_growth}
+       "restart": run_restart, "growth": run_growth, "reshape": run_reshape}
 
 
 def run_system(name, folder, rows, args, record):

@@ -34,7 +34,7 @@ def free_ports(count):
     return ports
 
 
-def fetch(port, path):
+def fetch(port: int, path: str) -> str:
     with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=5) as answer:
         return answer.read().decode()
 
@@ -249,6 +249,17 @@ class Ostraka(System):
                 OSTRAKA, "server", "--name", f"n{i + 1}", "--data-dir", f"{folder}/d{i + 1}",
                 "--cluster", cluster, "--redis", f"127.0.0.1:{self.ports[i]}",
                 "--http", f"127.0.0.1:{self.http[i]}", "--engine", self.engine])
+        self.first_peer = peers[0]
+
+    def join(self, *flags: str) -> None:
+        """One more node, of which clients are not told."""
+        peer, redis, http = (f"127.0.0.1:{port}" for port in free_ports(3))
+        number = len(self.commands) + 1
+        self.commands.append([
+            OSTRAKA, "server", "--name", f"n{number}", "--data-dir", f"{self.folder}/d{number}",
+            "--join", f"127.0.0.1:{self.first_peer}", "--peer", peer, "--redis", redis,
+            "--http", http, *flags])
+        self.processes.append(self._spawn(number - 1))
 
     def serves(self, i):
         return bool(fetch(self.http[i], "/ready"))  # an error status raises
@@ -262,10 +273,11 @@ class Ostraka(System):
         return [OSTRAKA, "leader", "transfer", "--to", f"n{to + 1}",
                 "--endpoint", f"127.0.0.1:{self.http[leader]}"]
 
-    def create_keyspace(self, database, shards):
+    def create_keyspace(self, database, shards, *flags):
         """Cut by slots. Returns when every shard has a leader, as each member sees it."""
         command = [OSTRAKA, "keyspace", "create", KEYSPACE, "--db", str(database), "--partition",
-                   "slots", "--shards", str(shards), "--endpoint", f"127.0.0.1:{self.http[0]}"]
+                   "slots", "--shards", str(shards), "--endpoint", f"127.0.0.1:{self.http[0]}",
+                   *flags]
         why = ""
         for _ in range(START_SECONDS * 10):
             if self._asked(self.keyspace, 0) is None:  # refused while the members enter themselves

@@ -169,9 +169,24 @@ def growth_targets(figures):
     return targets
 
 
+def reshape_targets(figures: Figures) -> list[tuple[str, float | None, bool | None]]:
+    clusters = [each["steps"] for r in figures.own("reshape") for each in r["clusters"]]
+    planned = [steps[name] for steps in clusters
+               for name in ("split", "merge", "transfer", "move", "drain")]
+    what = "split, merge, transfer, move, drain"
+    return [at_most(f"{what}: longest wait of a key, ms", 50,
+                    max((step["max_ms"] for step in planned), default=None)),
+            at_most(f"{what}: refused, lost or unread", 0,
+                    max((s["refused"] + s["lost"] + s["unchecked"] for s in planned),
+                        default=None)),
+            at_most("a node is added: p99 against that before", 2,
+                    max((s["node added"]["p99_ms"] / s["nothing"]["p99_ms"] for s in clusters),
+                        default=None))]
+
+
 def targets(results):
     """(what, figure, met); both None where the figure is missing or its row void."""
     figures = Figures(results)
     parts = (load_targets, engine_targets, event_targets, election_targets, flow_targets,
-             restart_targets, growth_targets)
+             restart_targets, growth_targets, reshape_targets)
     return [target for part in parts for target in part(figures)]
