@@ -18,7 +18,7 @@ TYPE = re.compile(r"(?:struct|class|enum class|enum|union) " + NAME + r"\b(?!::)
 UNSCOPED_ENUM = re.compile(r"^enum (?!class )[^{;]*\{([^}]*)\}", re.MULTILINE)
 MEMBER = re.compile(r"[\w:<>,&* \[\]]*?\w+::~?\w+\(")
 FUNCTION_OR_VALUE = re.compile(
-    r"(?:[\w:<>,*& \[\]()]+? )?[&*]?" + NAME + r"(?:\[\w*\])?(?:\(| = |\{|;| \{)")
+    r"(?:[\w:<>,*& \[\]()]+? )?[&*]?" + NAME + r"(?:\[\w*\])?(?:\(| =|\{|;| \{)")
 FREE_FUNCTION = re.compile(r"(?:[\w:<>,* &]+ )[&*]?" + NAME + r"\(")
 
 

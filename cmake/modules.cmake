@@ -228,7 +228,8 @@ function(_ostraka_unite target folder)
     return()
   endif()
   execute_process(
-    COMMAND ${OSTRAKA_PYTHON} -BS ${CMAKE_SOURCE_DIR}/cmake/batches.py ${OSTRAKA_BATCH_BYTES} ${ARGN}
+    COMMAND ${OSTRAKA_PYTHON} -BS ${CMAKE_SOURCE_DIR}/cmake/batches.py ${OSTRAKA_BATCH_BYTES}
+            ${ARGN}
     WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
     OUTPUT_VARIABLE lines
     OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)

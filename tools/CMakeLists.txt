@@ -16,6 +16,7 @@ ostraka_style_test(include_graph_self_test ${Python3_EXECUTABLE} tools/include_g
 ostraka_style_test(cost_self_test ${Python3_EXECUTABLE} tools/cost_test.py)
 ostraka_style_test(unit_tests_self_test ${Python3_EXECUTABLE} tools/unit_tests_test.py)
 ostraka_style_test(header_groups_self_test ${Python3_EXECUTABLE} cmake/header_groups_test.py)
+ostraka_style_test(batches_self_test ${Python3_EXECUTABLE} cmake/batches_test.py)
 ostraka_style_test(dashboard ${Python3_EXECUTABLE} packaging/grafana/dashboard.py --check)
 ostraka_style_test(format tools/tidy/format_check.sh)
 ostraka_style_test(python tools/tidy/python_check.sh)
