@@ -352,7 +352,9 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
     const bool merges = order.id.kind == model::OrderKind::merge;
     if (shard == nullptr) {
       change.remove(order.id);  // it was merged, or its keyspace dropped
-    } else if (order.id.kind == model::OrderKind::move && order.state == model::OrderState::open) {
+      continue;
+    }
+    if (order.id.kind == model::OrderKind::move && order.state == model::OrderState::open) {
       const model::OrderRecord now = judge(order, *shard, picture);
       if (now != order) {
         watched_.erase(order.id.shard);
