@@ -14,7 +14,6 @@ NAMES = {
     "object-idletime": "OBJECT IDLETIME is always 0",
     "scan-order": "SCAN and KEYS give keys in their bytewise order; a cursor is a position",
     "scan-in-multi": "SCAN inside MULTI is refused",
-    "computed-in-multi": "INCRBYFLOAT and the like in MULTI must not depend on unknown results",
     "element-order": "fields of hashes and members of sets come in another order",
     "random-members": "SPOP, SRANDMEMBER, HRANDFIELD and ZRANDMEMBER draw by another method",
     "mistakes": "of several mistakes in one command another one may be named",

@@ -127,7 +127,19 @@ TEST_F(Transactions, ComputedCommandsAreOneEntryToo) {
   EXPECT_EQ(client->command("EXISTS d"), ":0\r\n");
 }
 
-TEST_F(Transactions, ComputedCommandsThatDependOnUnknownResultsAbort) {
+TEST_F(Transactions, ComputedCommandsMayDependOnWhatIsOnlyKnownWhenItRuns) {
+  const std::string queued = "+OK\r\n+QUEUED\r\n+QUEUED\r\n";
+  // As RQ ends every job.
+  EXPECT_EQ(play({"MULTI", "HINCRBY w jobs 1", "HINCRBYFLOAT w time 0.5", "EXEC"}),
+            queued + "*2\r\n:1\r\n$3\r\n0.5\r\n");
+  EXPECT_EQ(play({"MULTI", "INCR b", "MSETNX b 5 c 5", "EXEC"}), queued + "*2\r\n:1\r\n:0\r\n");
+  EXPECT_EQ(play({"MULTI", "APPEND a 1", "INCRBYFLOAT a 2", "SELECT 1", "EXEC", "GET a"}),
+            queued + "+QUEUED\r\n*3\r\n:1\r\n$1\r\n3\r\n+OK\r\n$-1\r\n");
+  EXPECT_EQ(other->command("GET a"), "$1\r\n3\r\n");
+}
+
+TEST_F(Transactions, ComputedCommandsThatDependOnUnknownResultsAbortInAClusterWithoutScripts) {
+  world.info.version = model::kClusterVersionFirst;
   const std::uint64_t before = world.router.writes;
   const std::string replies = play({"MULTI", "APPEND a 1", "INCRBYFLOAT a 2", "EXEC"});
   EXPECT_TRUE(replies.starts_with("+OK\r\n+QUEUED\r\n+QUEUED\r\n-EXECABORT ")) << replies;

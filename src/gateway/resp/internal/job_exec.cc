@@ -2,6 +2,7 @@
 // HINCRBYFLOAT, MSETNX) or that change the connection (SELECT): reads the keys and their versions,
 // computes, writes everything as one command under the guard that nothing of it has changed, and
 // tries again when something has. When it does not run, the chosen database stays as it was.
+// What cannot be computed here goes the way of a transaction with scripts.
 #include "base/assert.h"
 #include "codec/result_value.h"
 #include "gateway/resp/internal/databases.h"
@@ -53,6 +54,9 @@ class ComputedExecJob final : public Job {
   void abandoned(JobContext& context) override { context.client.database = database_; }
 
   JobNext resume(JobContext& context, base::ByteView results) override {
+    if (at_leader_ != nullptr) {
+      return at_leader_->resume(context, results);
+    }
     if (writing_) {
       return finish(context, results);
     }
@@ -176,12 +180,23 @@ class ComputedExecJob final : public Job {
       if (!add_part(context, queued)) {
         static_cast<void>(context.call.take());
         context.client.database = database_;
-        context.reply.error(kDependent);
-        return JobNext::done;
+        return hand_to_leader(context);
       }
     }
     writing_ = true;
     return context.call.operation_count() > 0 ? JobNext::call : finish(context, {});
+  }
+
+  // Only who carries the commands out knows what each leaves for the next.
+  JobNext hand_to_leader(JobContext& context) {
+    if (!has_collections(context.server)) {  // nor scripts
+      context.reply.error(kDependent);
+      return JobNext::done;
+    }
+    context.client.transaction.queue = std::exchange(queue_, {});
+    context.client.watched = std::exchange(watched_, {});
+    at_leader_ = make_scripted_exec_job();
+    return at_leader_->start(context, {});
   }
 
   JobNext finish(JobContext& context, base::ByteView results) {
@@ -353,6 +368,7 @@ class ComputedExecJob final : public Job {
   std::map<std::pair<KeyName, std::string>, KeyState> fields_;  // of HINCRBYFLOAT
   bool everything_unknown_ = false;
   TransactionParts parts_;
+  std::unique_ptr<Job> at_leader_;  // has the transaction from then on
   bool writing_ = false;
   std::uint32_t attempts_ = 0;
 };
