@@ -24,6 +24,8 @@ set(scenario_names
     e8_wiped_voter
     e9_bulk
     e9_slow_links
+    elements
+    elements_shards
     fsync_failures
     groups
     lossy
@@ -136,6 +138,7 @@ ostraka_module(
     faults.cc
     internal/bulk_workload.cc
     internal/compound_faults.cc
+    internal/element_workload.cc
     internal/expiry_workload.cc
     internal/fault_pairs.cc
     internal/flood_workload.cc
@@ -187,6 +190,7 @@ ostraka_module(
     internal/bulk_workload.h
     internal/client_workload.h
     internal/compound_faults.h
+    internal/element_workload.h
     internal/expiry_workload.h
     internal/fault_pairs.h
     internal/flood_workload.h

@@ -1,6 +1,7 @@
 #include "sim/workload.h"
 
 #include "sim/internal/bulk_workload.h"
+#include "sim/internal/element_workload.h"
 #include "sim/internal/expiry_workload.h"
 #include "sim/internal/flood_workload.h"
 #include "sim/internal/group_workload.h"
@@ -34,6 +35,32 @@ std::uint32_t take_count(Parameters& parameters, const std::string& name, std::u
   return static_cast<std::uint32_t>(take_number(parameters, name, otherwise));
 }
 
+internal::RecordedOptions recorded_options(const std::string& name, Parameters& rest) {
+  internal::RecordedOptions options;
+  options.counters = name == "counters";
+  options.key_prefix = options.counters ? "counter" : "register";
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = take_count(rest, "keys", options.keys);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  options.progress_ms = take_number(rest, "progress_ms", options.progress_ms);
+  options.start_ms = take_number(rest, "start_ms", options.start_ms);
+  options.spread = take_number(rest, "spread", 0) != 0;
+  options.database = take_count(rest, "database", 0);
+  options.crash_one_in = take_count(rest, "crash_one_in", options.crash_one_in);
+  options.scripts_percent = take_count(rest, "scripts_percent", 0);
+  return options;
+}
+
+internal::ElementOptions element_options(const std::string& name, Parameters& rest) {
+  internal::ElementOptions options;
+  options.container = name == "lists" ? check::Container::list : check::Container::set;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = take_count(rest, "keys", options.keys);
+  options.database = take_count(rest, "database", 0);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  return options;
+}
+
 internal::FloodOptions flood_options(Parameters& rest) {
   internal::FloodOptions options;
   options.clients = take_count(rest, "clients", options.clients);
@@ -52,19 +79,10 @@ internal::FloodOptions flood_options(Parameters& rest) {
 
 std::unique_ptr<Workload> make_known(World& world, const std::string& name, Parameters& rest) {
   if (name == "registers" || name == "counters") {
-    internal::RecordedOptions options;
-    options.counters = name == "counters";
-    options.key_prefix = options.counters ? "counter" : "register";
-    options.clients = take_count(rest, "clients", options.clients);
-    options.keys = take_count(rest, "keys", options.keys);
-    options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
-    options.progress_ms = take_number(rest, "progress_ms", options.progress_ms);
-    options.start_ms = take_number(rest, "start_ms", options.start_ms);
-    options.spread = take_number(rest, "spread", 0) != 0;
-    options.database = take_count(rest, "database", 0);
-    options.crash_one_in = take_count(rest, "crash_one_in", options.crash_one_in);
-    options.scripts_percent = take_count(rest, "scripts_percent", 0);
-    return std::make_unique<internal::RecordedWorkload>(world, options);
+    return std::make_unique<internal::RecordedWorkload>(world, recorded_options(name, rest));
+  }
+  if (name == "lists" || name == "sets") {
+    return std::make_unique<internal::ElementWorkload>(world, element_options(name, rest));
   }
   if (name == "script") {
     return std::make_unique<internal::ScriptedWorkload>(world, take_count(rest, "clients", 1));

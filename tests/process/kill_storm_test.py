@@ -1,5 +1,6 @@
 """kill -9 storm: random nodes, now and then all at once, are killed and started again under load.
-Nothing acknowledged is lost, the history is linearizable, every start costs little."""
+Nothing acknowledged is lost, no element of a list or set is doubled, the history is linearizable,
+every start costs little."""
 
 import os
 import sys
@@ -51,7 +52,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
-        with Load(cluster, rng) as load:
+        with Load(cluster, rng, elements=True) as load:
             storm(cluster, load, rng, seconds(14))
             recovered = load.wait_for_progress(50)
             print(f"  going on {recovered:.2f} s after the last start", flush=True)

@@ -1,6 +1,7 @@
 """Partitions between real servers, each in a network namespace: packets dropped or answered with a
 reset, in both directions or in one, around the leader or one follower. Clients reach every node all
-the time. The history stays linearizable, the cluster recovers after each, no descriptor leaks."""
+the time. The history stays linearizable, lists and sets lose and double no element, the cluster
+recovers after each, no descriptor leaks."""
 
 import itertools
 import os
@@ -92,7 +93,8 @@ def main():
         cluster.wait_for_leader()
         cluster.wait_until_whole()
         before = [descriptors(node) for node in cluster.nodes]
-        with Load(cluster, rng, threads=6, pick=one_node_each(), pause=0.005) as load:
+        with Load(cluster, rng, threads=6, pick=one_node_each(), pause=0.005,
+                  elements=True) as load:
             load.wait_for_progress(50)
             end = time.monotonic() + seconds(14)
             plan = [(how, False) for how in TOPOLOGIES] + [("leader alone", True)]

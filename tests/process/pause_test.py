@@ -78,7 +78,7 @@ def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
-        with Load(cluster, rng, threads=4) as load:
+        with Load(cluster, rng, threads=4, elements=True) as load:
             end = time.monotonic() + seconds(14)
             number, meanwhile = 0, 0
             while time.monotonic() < end or number < len(PAUSES):

@@ -14,6 +14,7 @@ import subprocess
 import threading
 import time
 
+from elements import Elements
 from harness import Redis, RedisError
 
 ITEM = 12  # bytes of one appended item
@@ -67,10 +68,13 @@ class Load:
     """Client threads with registers, counters, appends and keys that are written once.
 
     `pick(rng, nodes)` chooses the node of the next connection; all are equally likely without it.
+    `elements`: lists and sets too, which the first release does not have.
     """
 
-    def __init__(self, cluster, rng, threads=5, pick=None, pause=0.002):
+    def __init__(self, cluster, rng, threads=5, pick=None, pause=0.002, elements=False):
         self.cluster = cluster
+        self.collections = [Elements(kind, popped) for kind in ("list", "set")
+                            for popped in (False, True)] if elements else []
         self.registers = History("register")
         self.counters = History("counter")
         self.pick = pick or (lambda rng, nodes: rng.choice(nodes))
@@ -146,6 +150,9 @@ class Load:
                     self.ending.wait(self.pause)
 
     def _operation(self, client, rng, process):
+        if self.collections and rng.random() < 0.4:
+            return rng.choice(self.collections).change(
+                rng, lambda *words: self.attempt(client, *words))
         # Keys change with time: the checker's work grows with the unknown writes of one key.
         age = int(time.monotonic() / 2) % 1000000
         kind = rng.randrange(10)
@@ -235,6 +242,8 @@ class Load:
         assert len(set(self.incremented)) == len(self.incremented), "two INCR gave one value"
         self.registers.judge(self.cluster)
         self.counters.judge(self.cluster)
+        for collection in self.collections:
+            print(f"  {collection}", flush=True)
         print(f"  {self.acknowledged} acknowledged, of them {len(self.once)} keys written once, "
               f"{len(self.appended)} appends; errors {self.errors}", flush=True)
 
@@ -249,6 +258,8 @@ class Load:
             for name, reply in zip(names, client.pipeline([("GET", name) for name in names])):
                 assert reply == self.once[name], f"{name} through {node.name}: {reply!r}"
             self._check_appends(node, client)
+            for collection in self.collections:
+                collection.check(client)
 
     def _check_appends(self, node, client):
         for key in sorted({key for key, _ in self.appended}):
