@@ -108,7 +108,7 @@ def main():
                                             for w, n in zip(workers, b)), 60, "every client writes")
             leader = cluster.wait_for_leader()
             leader.kill()
-            cluster.wait_for_leader(other_than=leader)
+            cluster.wait_for_leader(other_than=leader.name)
             leader.start()
         for worker in workers:
             worker.ends = True

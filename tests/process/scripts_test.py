@@ -164,7 +164,7 @@ def main():
                        any(w.failure for w in workers), 60, "the lock goes round")
             leader = cluster.wait_for_leader()
             leader.kill()
-            cluster.wait_for_leader(other_than=leader)
+            cluster.wait_for_leader(other_than=leader.name)
             leader.start()
             wait_until(lambda n=leader: is_loaded(n, digest), 30, "a restarted node has the script")
         for worker in workers:
