@@ -3,8 +3,34 @@
 import pathlib
 import shutil
 import subprocess
+import time
 
 from harness import skip
+
+DAY = 24 * 3600
+# Python 3.13 believes no authority that does not say what its key is for.
+FOR_SIGNING = "keyUsage=critical,keyCertSign,cRLSign"
+# Of `openssl ca`, which alone takes any dates in every version, and revokes.
+SETTINGS = """
+[ca]
+default_ca = own
+[own]
+database = {records}/index
+new_certs_dir = {records}
+serial = {records}/serial
+rand_serial = yes
+unique_subject = no
+default_md = sha256
+default_crl_days = 30
+copy_extensions = copyall
+x509_extensions = extensions
+policy = names
+[names]
+commonName = supplied
+[extensions]
+subjectKeyIdentifier = hash
+authorityKeyIdentifier = keyid
+"""
 
 
 class Certificate:
@@ -16,38 +42,63 @@ class Certificate:
 
 
 class Authority(Certificate):
-    """Signs what it is asked for, in a folder of the test."""
+    """Signs what it is asked for, in a folder of the test; itself, unless another is `above` it."""
 
-    def __init__(self, folder: pathlib.Path, name: str) -> None:
+    def __init__(self, folder: pathlib.Path, name: str, above: "Authority | None" = None) -> None:
         if shutil.which("openssl") is None:
             skip("the command openssl is not installed")
         super().__init__(folder / name)
         self.folder = folder
-        # Python 3.13 believes no authority that does not say what its key is for.
-        self._openssl("req", "-x509", *self._new(self, name), "-out", str(self.cert),
-                      "-addext", "keyUsage=critical,keyCertSign,cRLSign")
-
-    def issue(self, name: str, *alternative: str, days: int = 90) -> Certificate:
-        """For these names and addresses, as "DNS:n1"; again under a name: another certificate."""
-        made = Certificate(self.folder / name)
-        names = ",".join(alternative or ("IP:127.0.0.1",))
-        asked = self._openssl("req", *self._new(made, name), "-addext", f"subjectAltName={names}")
-        if days < 0 and "-not_after" in self._openssl("x509", "-help"):  # since 3.4; no -days then
-            valid = ["-not_before", "20010101000000Z", "-not_after", "20010102000000Z"]
+        records = folder / f"{name}.records"
+        records.mkdir()
+        (records / "index").touch()
+        self.settings = records / "settings"
+        self.settings.write_text(SETTINGS.format(records=records))
+        if above is None:
+            _request(self, name, [FOR_SIGNING], "-x509", "-days", "365", "-out", str(self.cert))
         else:
-            valid = ["-days", str(days)]
-        self._openssl("x509", "-req", "-CA", str(self.cert), "-CAkey", str(self.key), *valid,
-                      "-copy_extensions", "copyall", "-out", str(made.cert), given=asked)
+            above._sign(self, name, [FOR_SIGNING, "basicConstraints=critical,CA:true"], -2, 365)
+
+    def issue(self, name: str, *alternative: str, days: int = 90, from_day: int = -2,
+              purpose: str = "", common_name: str = "") -> Certificate:
+        """For these names and addresses, as "DNS:n1"; again under a name: another certificate.
+        Both of its ends count from now."""
+        made = Certificate(self.folder / name)
+        extensions = ["subjectAltName=" + ",".join(alternative or ("IP:127.0.0.1",))]
+        if purpose:
+            extensions.append(f"extendedKeyUsage={purpose}")
+        self._sign(made, common_name or name, extensions, from_day, days)
         return made
 
-    @staticmethod
-    def _new(made: Certificate, name: str) -> list[str]:
-        return ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-                "-subj", f"/CN={name}", "-keyout", str(made.key)]
+    def revoke(self, certificate: Certificate) -> str:
+        """Returns the list of all that are revoked, in PEM."""
+        self._ca("-revoke", str(certificate.cert))
+        return self._ca("-gencrl")
 
-    @staticmethod
-    def _openssl(*words: str, given: str = "") -> str:
-        done = subprocess.run(["openssl", *words], input=given, capture_output=True, text=True,
-                              check=False)
-        assert done.returncode == 0, done.stderr
-        return done.stdout or done.stderr
+    def _sign(self, made: Certificate, name: str, extensions: list[str], from_day: int,
+              to_day: int) -> None:
+        asked = str(made.cert.with_suffix(".csr"))
+        _request(made, name, extensions, "-out", asked)
+        self._ca("-batch", "-notext", "-startdate", _date(from_day), "-enddate", _date(to_day),
+                 "-in", asked, "-out", str(made.cert))
+
+    def _ca(self, *words: str) -> str:
+        return _openssl("ca", "-config", str(self.settings), "-cert", str(self.cert),
+                        "-keyfile", str(self.key), *words)
+
+
+def _date(day: int) -> str:
+    return time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + day * DAY))
+
+
+def _request(made: Certificate, name: str, extensions: list[str], *words: str) -> None:
+    _openssl("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+             "-subj", f"/CN={name}", "-keyout", str(made.key), *words,
+             *(word for extension in extensions for word in ("-addext", extension)))
+
+
+def _openssl(*words: str) -> str:
+    done = subprocess.run(["openssl", *words], stdin=subprocess.DEVNULL, capture_output=True,
+                          text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    return done.stdout

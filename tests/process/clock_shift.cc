@@ -48,3 +48,13 @@ extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   }
   return static_cast<int>(result);
 }
+
+// By this one OpenSSL judges certificates; that of the C library does not ask clock_gettime().
+extern "C" std::time_t time(std::time_t* seconds) noexcept {
+  timespec now = {};
+  clock_gettime(CLOCK_REALTIME, &now);
+  if (seconds != nullptr) {
+    *seconds = now.tv_sec;
+  }
+  return now.tv_sec;
+}

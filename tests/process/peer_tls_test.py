@@ -1,5 +1,6 @@
 """TLS between the nodes: a running cluster moves to it node by node, and then takes no node whose
-certificate is another authority's, another node's, or one for clients."""
+certificate is another authority's, another node's, one for clients, or its own only by a wildcard
+or the common name."""
 
 import pathlib
 import time
@@ -72,6 +73,10 @@ def main() -> None:
         check_refused(cluster, foreign.issue("n3-foreign", "DNS:n3"), authority, "is not believed")
         check_refused(cluster, authority.issue("n2-again", "DNS:n2", "IP:127.0.0.1"), authority,
                       "that of n2, not of n3")
+        check_refused(cluster, authority.issue("client", "DNS:n3", purpose="clientAuth"), authority,
+                      "is for clients, not for a node")
+        check_refused(cluster, authority.issue("anybody", "DNS:*", "DNS:n*", common_name="n3"),
+                      authority, "neither n3 nor 127.0.0.1")
     print("ok")
 
 

@@ -155,7 +155,7 @@ def main() -> None:
         cluster.nodes[0].flags += ["--http-tls", f"127.0.0.1:{ports[3]}"]
         cluster.start_all()
         cluster.wait_for_leader()
-        app = authority.issue("app", "DNS:app")
+        app = authority.issue("app", "DNS:app", purpose="clientAuth")
         check_clients(cluster, ports[:3], authority, app)
         check_foreigners(cluster.nodes[0], ports[0], authority, Authority(folder, "foreign"))
         check_https(ports[3], authority, app)

@@ -1,0 +1,47 @@
+"""What tests of certificates do with a node: call it with one, and make it read its files."""
+
+import signal
+import socket
+import ssl
+
+from harness import Redis, wait_until
+
+
+class Caller:
+    """Shows a certificate, or none, and believes every server: the node's judgement is tested."""
+
+    def __init__(self, certificate, version=ssl.TLSVersion.TLSv1_3, server_name=None):
+        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        self.context.check_hostname = False
+        self.context.verify_mode = ssl.CERT_NONE
+        self.context.set_ciphers("DEFAULT:@SECLEVEL=0")  # or it would not offer old versions
+        self.context.minimum_version = self.context.maximum_version = version
+        if certificate is not None:
+            self.context.load_cert_chain(certificate.cert, certificate.key)
+        self.server_name = server_name
+
+    def connect(self, port, session=None):
+        raw = socket.create_connection(("127.0.0.1", port), 20)
+        return self.context.wrap_socket(raw, server_hostname=self.server_name, session=session)
+
+    def is_served(self, port, session=None):
+        try:
+            with self.connect(port, session) as connection:
+                return writes(connection)
+        except (ssl.SSLError, ConnectionError):
+            return False
+
+
+def writes(connection):
+    connection.sendall(Redis.encode("SET", "by", "caller"))
+    return connection.recv(100) == b"+OK\r\n"
+
+
+def expect_line(node, start, text):
+    wait_until(lambda: text.encode() in node.output(start), 20, f"{node.name} says '{text}'")
+
+
+def read_files_again(node, told="is good until"):
+    start = len(node.output())
+    node.process.send_signal(signal.SIGHUP)
+    expect_line(node, start, told)

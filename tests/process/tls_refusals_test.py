@@ -1,0 +1,99 @@
+"""Whom a node that asks for certificates refuses, at the address for clients and at that for nodes,
+and that its log says why. Whose certificate a good one is: peer_tls_test.py."""
+
+import contextlib
+import pathlib
+import ssl
+import warnings
+
+from certificates import Authority
+from harness import Cluster, Redis, free_ports
+from peer_tls_test import shown
+from tls_caller import Caller, expect_line, read_files_again, writes
+
+
+def expect_refusal(node, port, caller, reason):
+    for address in (port, node.peer):
+        start = len(node.output())
+        assert not caller.is_served(address), reason
+        expect_line(node, start, reason)
+
+
+def append(path, text):
+    path.write_text(path.read_text() + text)
+
+
+def check_certificates(node, port, authority):
+    for certificate, reason in (
+            (None, "shows no certificate"),
+            (Authority(authority.folder, "foreign"), "self-signed certificate"),
+            (authority.issue("past", days=-1), "certificate has expired"),
+            (authority.issue("future", from_day=1), "certificate is not yet valid"),
+            (authority.issue("server", purpose="serverAuth"), "certificate purpose")):
+        expect_refusal(node, port, Caller(certificate), reason)
+        assert not Caller(certificate, ssl.TLSVersion.TLSv1_2).is_served(port), reason
+
+
+def check_chain(node, port, authority):
+    between = Authority(authority.folder, "between", above=authority)
+    leaf = between.issue("leaf")
+    expect_refusal(node, port, Caller(leaf), "unable to get local issuer certificate")
+    append(leaf.cert, between.cert.read_text())
+    assert Caller(leaf).is_served(port)
+
+
+def check_revoked(node, port, authority):
+    """The ticket of an earlier connection does not get round it."""
+    stolen = authority.issue("stolen")
+    caller = Caller(stolen)
+    with caller.connect(port) as first:
+        assert writes(first)
+        ticket = first.session
+    with caller.connect(port, ticket) as second:
+        assert writes(second) and second.session_reused
+        ticket = second.session
+    append(authority.cert, authority.revoke(stolen))
+    read_files_again(node)
+    expect_refusal(node, port, caller, "certificate revoked")
+    assert not caller.is_served(port, ticket)
+    assert Caller(authority.issue("honest")).is_served(port)
+
+
+def check_versions(node, port, good):
+    assert Caller(good, ssl.TLSVersion.TLSv1_2).is_served(port)
+    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
+        expect_refusal(node, port, Caller(good, ssl.TLSVersion.TLSv1), "no version of TLS from 1.2")
+        assert not Caller(good, ssl.TLSVersion.TLSv1_1).is_served(port)
+    for address in (port, node.peer):
+        start = len(node.output())
+        with Redis(address) as plain, contextlib.suppress(OSError):
+            raise AssertionError(f"answered without TLS: {plain.call('PING')}")
+        expect_line(node, start, "does not speak TLS")
+
+
+def check_server_names(node, port, own):
+    """The address says what is served: neither the name asked for nor a member's certificate."""
+    for name in (node.name, "other.example"):
+        assert Caller(own, server_name=name).is_served(port)
+        assert not Caller(own, server_name=name).is_served(node.peer)
+        assert not Caller(None, server_name=name).is_served(port)
+
+
+def main():
+    with Cluster(1) as cluster:
+        node, (port,) = cluster.nodes[0], free_ports(1)
+        authority = Authority(pathlib.Path(cluster.folder), "authority")
+        own = authority.issue(node.name, f"DNS:{node.name}")
+        node.flags += ["--redis-tls", f"127.0.0.1:{port}", *shown(own, authority, "on")]
+        node.start()
+        cluster.wait_for_leader()
+        check_certificates(node, port, authority)
+        check_versions(node, port, own)
+        check_server_names(node, port, own)
+        check_revoked(node, port, authority)
+        check_chain(node, port, authority)
+    print("ok")
+
+
+if __name__ == "__main__":
+    main()
