@@ -1,4 +1,4 @@
-# Tests of real server processes (Python, standard library only). A test that cannot run says why
+# Tests of real server processes (Python, and clients of Redis). A test that cannot run says why
 # and counts as skipped. They mostly wait, each at ports of its own, so several run at a time.
 find_package(Python3 3.9 COMPONENTS Interpreter)
 
@@ -25,6 +25,8 @@ ostraka_process_test(service)
 ostraka_process_test(clients)
 ostraka_process_test(tls)
 ostraka_process_test(peer_tls)
+ostraka_process_test(tls_refusals)
+ostraka_process_test(tls_rotation)
 ostraka_process_test(largest)
 ostraka_process_test(stuck_disk)
 ostraka_process_test(wrong_input)
@@ -42,6 +44,9 @@ ostraka_process_test(scripts)
 ostraka_process_test(users)
 ostraka_process_test(copies)
 ostraka_process_test(queues)
+ostraka_process_test(elements)
+ostraka_process_test(python_apps)
+ostraka_process_test(node_apps)
 ostraka_process_test(redis_cluster)
 ostraka_process_test(ioredis)
 ostraka_process_test(recover)
@@ -51,7 +56,7 @@ ostraka_process_test(expiry)
 _ostraka_record_files(test tests/process clock_shift.cc)
 if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
-  set_property(TEST process.expiry APPEND
+  set_property(TEST process.expiry process.tls_rotation APPEND
                PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
 ostraka_process_test(addresses)

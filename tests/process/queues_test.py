@@ -1,32 +1,20 @@
 """Queues of jobs on three nodes while their leader is killed: clients that wait for elements,
-consumers of a stream's group, with python3-redis, and workers of RQ as it comes, where that is
-installed.
+consumers of a stream's group, with python3-redis.
 
 Every job is done, and none twice. Clients speak to the nodes that stay: what was on its way to a
 client of the killed node may be lost with it, unless it was moved (docs/redis.md, Commands that
 wait).
 """
 
-import os
-import subprocess
 import sys
-import tempfile
 import threading
 
-from harness import Cluster, die_with_parent, wait_until
+from harness import Cluster, wait_until
 from redis_py import connect, redis
 
 KILLS = 3
 CONSUMERS = 4  # of each kind
 ENTRIES = 600
-RQ_JOBS = 60
-# The command `rq`. It writes results into streams, and for servers without them (Redis before 5.0)
-# to where they were earlier.
-RQ_WORKER = """
-import os, rq.cli, rq.job
-rq.job.Job.supports_redis_streams = "WITH_STREAMS" in os.environ
-rq.cli.main()
-"""
 
 
 class Consumer(threading.Thread):
@@ -158,56 +146,6 @@ def check_consumers(cluster):
     print(f"  {2 * pushed} elements taken once, {KILLS} leaders killed", flush=True)
 
 
-def record(path, number):
-    """A job."""
-    with open(path, "a", encoding="ascii") as file:
-        file.write(f"{number}\n")
-
-
-def check_rq(cluster):
-    try:
-        import rq
-    except ImportError:
-        print("  without RQ: python3-rq is not installed", flush=True)
-        return
-    leader = cluster.wait_for_leader()
-    stay = [node for node in cluster.nodes if node is not leader]
-    with tempfile.TemporaryDirectory(prefix="ostraka-rq-") as folder:
-        path, log = os.path.join(folder, "done"), os.path.join(folder, "log")
-        environment = dict(os.environ, PYTHONPATH=os.pathsep.join(sys.path))
-        with stay[0].client() as client:
-            if client.call("COMMAND", "INFO", "xadd") != [None]:
-                environment["WITH_STREAMS"] = "1"
-        with open(log, "w", encoding="utf-8") as output:
-            workers = [subprocess.Popen(
-                [sys.executable, "-c", RQ_WORKER, "worker", "--url",
-                 f"redis://127.0.0.1:{node.redis}"],
-                stdout=output, stderr=output, env=environment, cwd=os.path.dirname(__file__) or ".",
-                preexec_fn=die_with_parent) for node in stay]
-            try:
-                queue = rq.Queue(connection=connect(stay[0].redis))
-                for number in range(RQ_JOBS):
-                    if number == RQ_JOBS // 3:
-                        leader.kill()
-                    queue.enqueue("queues_test.record", path, number)
-
-                def done():
-                    with open(path, encoding="ascii") as file:
-                        return [int(line) for line in file]
-                wait_until(lambda: os.path.exists(path) and len(done()) >= RQ_JOBS, 90, "every job")
-                assert sorted(done()) == list(range(RQ_JOBS)), done()
-                assert all(worker.poll() is None for worker in workers), "a worker has ended"
-            except BaseException:
-                with open(log, encoding="utf-8") as file:
-                    print(file.read()[-4000:])
-                raise
-            finally:
-                for worker in workers:
-                    worker.kill()
-                    worker.wait()
-    print(f"  {RQ_JOBS} jobs of RQ {rq.VERSION} done once, their leader killed", flush=True)
-
-
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
@@ -215,7 +153,6 @@ def main():
         wait_until(lambda: all(has_lists(node) for node in cluster.nodes), 30, "lists everywhere")
         check_group(cluster)
         check_consumers(cluster)
-        check_rq(cluster)
     print("ok")
 
 

@@ -5,15 +5,21 @@ import sys
 
 from harness import skip
 
+
+def missing(package):
+    """An import has failed: runs the test again with Debian's own Python, or skips it."""
+    if os.path.exists("/usr/bin/python3") and "OSTRAKA_TEST_AGAIN" not in os.environ:
+        os.environ["OSTRAKA_TEST_AGAIN"] = "1"
+        os.execv("/usr/bin/python3", ["/usr/bin/python3", *sys.argv])
+    skip(f"{package} is not installed")
+
+
 try:
     import redis
     from redis.backoff import NoBackoff
     from redis.retry import Retry
 except ImportError:
-    if os.path.exists("/usr/bin/python3") and "OSTRAKA_TEST_AGAIN" not in os.environ:
-        os.environ["OSTRAKA_TEST_AGAIN"] = "1"  # Debian's package is for Debian's own Python
-        os.execv("/usr/bin/python3", ["/usr/bin/python3", *sys.argv])
-    skip("python3-redis is not installed")
+    missing("python3-redis")
 
 
 def connect(port, **options):

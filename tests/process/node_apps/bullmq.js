@@ -1,0 +1,47 @@
+// Plain, delayed and prioritised jobs are each done once, and their results are told. The leader is
+// killed while a worker holds a job. One producer is connected to it and sends again what had no
+// answer, for which BullMQ promises one job for an id. Workers are at the other nodes: a job that
+// is on its way to a broken connection comes again only after a minute, and may be done twice.
+import assert from "node:assert/strict";
+import {Queue, QueueEvents, Worker} from "bullmq";
+import {followers, killLeader, leader, numbersBelow, restartLeader, waitUntil} from "./cluster.js";
+
+const JOBS = 300;
+const KINDS = [{}, {delay: 50}, {priority: 3}];
+const done = [];
+const told = [];
+
+async function square({data: {number}}) {
+  if (done.push(number) === JOBS / 10) {
+    await killLeader();
+    await restartLeader();
+  }
+  return number * number;
+}
+
+const events = new QueueEvents("squares", {connection: followers[1], lastEventId: "0"});
+events.on("completed", ({returnvalue}) => told.push(returnvalue));
+const workers = followers.map((connection) => new Worker("squares", square, {connection}));
+const queues = [followers[0], leader].map((connection) => new Queue("squares", {connection}));
+for (const part of [events, ...workers, queues[0]]) {
+  part.on("error", assert.ifError);
+}
+queues[1].on("error", () => {});  // it connects again by itself
+
+await Promise.all(queues.map(async (queue, first) => {
+  for (let number = first; number < JOBS; number += queues.length) {
+    await queue.add("square", {number}, {jobId: `job-${number}`, ...KINDS[number % KINDS.length]});
+  }
+}));
+await waitUntil(() => told.length >= JOBS, "every result");
+
+const rising = (a, b) => a - b;
+assert.deepEqual(done.sort(rising), numbersBelow(JOBS));
+assert.deepEqual(told.sort(rising), numbersBelow(JOBS).map((number) => number * number));
+for (const queue of queues) {
+  const counts = Object.entries(await queue.getJobCounts());
+  assert.deepEqual(counts.filter(([, count]) => count > 0), [["completed", JOBS]]);
+}
+await Promise.all([events, ...workers, ...queues].map((part) => part.close()));
+console.log(`BullMQ: ${JOBS} jobs done once, with their results`);
+process.exit(0);

@@ -1,0 +1,75 @@
+// A server of Socket.IO at each node, and a client at each server. Broadcasts reach the clients at
+// the nodes that stay once and in order while the leader is killed. The third misses what is sent
+// while its node is down, as the adapter says, and nothing before or afterwards.
+import assert from "node:assert/strict";
+import {once} from "node:events";
+import {createServer} from "node:http";
+import {createAdapter} from "@socket.io/redis-adapter";
+import {Redis} from "ioredis";
+import {Server} from "socket.io";
+import {io as connect} from "socket.io-client";
+import {followers, killLeader, leader, numbersBelow, restartLeader, waitUntil} from "./cluster.js";
+
+const BURST = 100;
+
+async function serve(node) {
+  const [publisher, subscriber] = [new Redis(node), new Redis(node)];
+  for (const connection of [publisher, subscriber]) {
+    connection.on("error", node === leader ? () => {} : assert.ifError);
+  }
+  const http = createServer().listen(0, "127.0.0.1");
+  const server = new Server(http, {adapter: createAdapter(publisher, subscriber)});
+  server.on("connection", (socket) => socket.join("room"));
+  await once(http, "listening");
+  const heard = [];
+  const client = connect(`http://127.0.0.1:${http.address().port}`);
+  client.on("number", (number) => heard.push(number));
+  await once(client, "connect");
+  return {server, subscriber, heard};
+}
+
+const all = await Promise.all([...followers, leader].map(serve));
+const staying = all.slice(0, 2);
+let sent = 0;
+
+function broadcast(count) {
+  for (let i = 0; i < count; ++i) {
+    all[0].server.to("room").emit("number", sent++);
+  }
+}
+
+// The adapter asks the database how many servers listen, and waits for an answer of each.
+async function checkTogether(sites) {
+  for (const {subscriber} of sites) {
+    await subscriber.ping();  // behind its subscriptions
+  }
+  for (const {server} of sites) {
+    await waitUntil(async () => await server.of("/").adapter.serverCount() === sites.length,
+      `${sites.length} servers are counted`);
+    assert.equal((await server.in("room").fetchSockets()).length, sites.length);
+  }
+  broadcast(BURST);
+  for (const {heard} of sites) {
+    await waitUntil(() => heard.includes(sent - 1), "the last broadcast arrives");
+    assert.deepEqual(heard.slice(-BURST), numbersBelow(sent).slice(-BURST));
+  }
+}
+
+async function broadcastDuring(event) {
+  const timer = setInterval(broadcast, 2, 1);
+  await event;
+  clearInterval(timer);
+}
+
+await checkTogether(all);
+await broadcastDuring(killLeader());
+await checkTogether(staying);
+await broadcastDuring(restartLeader());
+await checkTogether(all);
+
+for (const {heard} of staying) {
+  assert.deepEqual(heard, numbersBelow(sent));
+}
+assert.ok(all[2].heard.every((number, i, heard) => i === 0 || heard[i - 1] < number));
+console.log(`Socket.IO: ${sent} broadcasts in order, ${all[2].heard.length} at the killed node`);
+process.exit(0);

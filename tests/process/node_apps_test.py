@@ -1,0 +1,49 @@
+"""BullMQ and the Redis adapter of Socket.IO, with their defaults, on three nodes whose leader is
+killed in the middle. The programs in node_apps/ judge; this one does to the cluster what they ask
+for (node_apps/cluster.js)."""
+
+import pathlib
+import shutil
+import subprocess
+
+from harness import Cluster, die_with_parent, skip
+
+FOLDER = pathlib.Path(__file__).resolve().parent / "node_apps"
+
+
+def run(cluster, program):
+    leader = cluster.wait_for_leader()
+    ports = [leader.redis] + [node.redis for node in cluster.nodes if node is not leader]
+    orders = []
+    with subprocess.Popen(["node", FOLDER / program, *map(str, ports)], text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          preexec_fn=die_with_parent) as application:
+        for line in map(str.strip, application.stdout):
+            if line == "kill":
+                leader.kill()
+                cluster.wait_for_leader(other_than=leader.name)
+            elif line == "restart":
+                leader.start()
+                cluster.wait_until_whole()
+            else:
+                print(" ", line, flush=True)
+                continue
+            orders.append(line)
+            print("done", file=application.stdin, flush=True)
+    assert application.returncode == 0 and orders == ["kill", "restart"], (program, orders)
+
+
+def main():
+    if shutil.which("node") is None:
+        skip("Node.js is not installed")
+    if not (FOLDER / "node_modules").is_dir():
+        skip("BullMQ and Socket.IO are not installed (npm ci in tests/process/node_apps)")
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        run(cluster, "bullmq.js")
+        run(cluster, "socket_io.js")
+    print("ok")
+
+
+if __name__ == "__main__":
+    main()

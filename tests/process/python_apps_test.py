@@ -1,0 +1,160 @@
+"""Celery, RQ, the rate limiter `limits` and the lock of redis-py, each with its defaults, on three
+nodes whose leader is killed in the middle. No job is lost or done twice, no limit is passed.
+
+They speak to the two nodes that stay. Of a connection that breaks they promise nothing, with Redis
+neither: a job that was popped for it is gone. Clients of the node that dies are in scripts_test.py,
+queues_test.py and node_apps_test.py.
+"""
+
+import concurrent.futures
+import contextlib
+import gc
+import itertools
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import threading
+
+import jobs
+from harness import Cluster, die_with_parent, wait_until
+from redis_py import missing, redis
+
+try:
+    import limits
+    import rq
+
+    import celery_app
+except ImportError as error:
+    missing(f"python3-{error.name}")
+
+PATIENCE = 60  # seconds
+CLIENTS = 4
+
+
+@contextlib.contextmanager
+def workers(folder, commands):
+    """Python with each of these lists of arguments; none may end by itself."""
+    log = folder / "workers.log"
+    with open(log, "wb") as output:
+        running = [subprocess.Popen([sys.executable, *words], stdout=output, stderr=output,
+                                    cwd=pathlib.Path(__file__).parent, start_new_session=True,
+                                    preexec_fn=die_with_parent) for words in commands]
+    try:
+        yield
+        assert all(worker.poll() is None for worker in running), "a worker has ended"
+    except BaseException:
+        print(log.read_text(errors="replace")[-6000:])
+        raise
+    finally:
+        for worker in running:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(worker.pid, signal.SIGKILL)  # with those that it has forked
+            worker.wait()
+
+
+def submit_through_a_kill(submit, count, journal, kill):
+    """Returns what `submit` does. The kill comes while jobs are sent, worked on and answered."""
+    journal.touch()
+    sent = [submit(str(journal), number) for number in range(count // 2)]
+    wait_until(lambda: len(jobs.done(journal)) > 0, PATIENCE, "the first job is done")
+    killer = threading.Thread(target=kill)
+    killer.start()
+    sent += [submit(str(journal), number) for number in range(count // 2, count - 10)]
+    killer.join()
+    return sent + [submit(str(journal), number) for number in range(count - 10, count)]
+
+
+def check_celery(urls, kill, folder):
+    count, journal, app = 200, folder / "celery", celery_app.app
+    app.conf.update(broker_url=urls[0], result_backend=urls[0])
+    # Without --concurrency it would fork for each processor of the machine.
+    commands = [["-m", "celery", "--app", "celery_app", "--broker", url, "--result-backend", url,
+                 "worker", "--hostname", f"w{i}", "--concurrency", "2"]
+                for i, url in enumerate(urls)]
+    with workers(folder, commands):
+        wait_until(lambda: len(app.control.ping(limit=2)) == 2, PATIENCE, "both workers answer")
+        results = submit_through_a_kill(celery_app.square.delay, count, journal, kill)
+        assert [result.get(PATIENCE) for result in results] == [n * n for n in range(count)]
+        client = redis.from_url(urls[1])
+        wait_until(lambda: client.exists("celery", "unacked") == 0, PATIENCE,
+                   "nothing is left that would be done again")
+    assert jobs.done(journal) == list(range(count)), jobs.done(journal)
+    return f"Celery: {count} tasks done once, with their results"
+
+
+def check_rq(urls, kill, folder):
+    count, journal = 60, folder / "rq"
+    queue = rq.Queue(connection=redis.from_url(urls[0]))
+    command = ["-c", "import rq.cli; rq.cli.main()", "worker", "--url"]
+    with workers(folder, [[*command, url] for url in urls]):
+        wait_until(lambda: rq.Worker.count(queue=queue) == 2, PATIENCE, "both workers are there")
+        sent = submit_through_a_kill(lambda *given: queue.enqueue(jobs.square, *given), count,
+                                     journal, kill)
+        wait_until(lambda: queue.finished_job_registry.count == count, PATIENCE, "every job")
+        assert [job.return_value() for job in sent] == [n * n for n in range(count)]
+        assert queue.count == queue.failed_job_registry.count == 0
+    assert jobs.done(journal) == list(range(count)), jobs.done(journal)
+    return f"RQ: {count} jobs done once, with their results"
+
+
+def side_by_side(client, urls):
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as threads:
+        return list(threads.map(client, itertools.islice(itertools.cycle(urls), CLIENTS)))
+
+
+def check_rate_limiter(urls, kill, _folder):
+    """A hit that was forgotten would let more pass, one that was counted twice fewer."""
+    limit, numbers = limits.parse("300/day"), itertools.count()
+    kinds = (limits.strategies.FixedWindowRateLimiter, limits.strategies.MovingWindowRateLimiter)
+
+    def client(url):
+        storage, passed = limits.storage.storage_from_string(url), []
+        while (number := next(numbers)) < limit.amount + 100:
+            if number == limit.amount // 2:
+                kill()
+            passed += [kind for kind in kinds if kind(storage).hit(limit, kind.__name__)]
+        return passed
+    passed = sum(side_by_side(client, urls), [])
+    for kind in kinds:
+        assert passed.count(kind) == limit.amount, f"{kind} let {passed.count(kind)} pass"
+    return f"limits: exactly {limit.amount} hits passed a fixed and a moving window"
+
+
+def check_lock(urls, kill, _folder):
+    """Its holder kills the leader, and is its holder still."""
+    turns, held = 25, threading.Lock()
+
+    def client(url):
+        connection = redis.from_url(url)
+        for _ in range(turns):
+            with connection.lock("lock"):
+                assert held.acquire(blocking=False), "the lock has two holders"
+                number = int(connection.get("number") or 0)
+                if number == turns:
+                    kill()
+                    assert not connection.lock("lock").acquire(blocking=False)
+                connection.set("number", number + 1)
+                held.release()
+    side_by_side(client, urls)
+    assert int(redis.from_url(urls[0]).get("number")) == CLIENTS * turns
+    return f"lock: {CLIENTS * turns} holders, one at a time"
+
+
+def main():
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        for check in (check_celery, check_rq, check_rate_limiter, check_lock):
+            leader = cluster.wait_for_leader()
+            urls = [f"redis://127.0.0.1:{n.redis}" for n in cluster.nodes if n is not leader]
+            print(" ", check(urls, leader.kill, pathlib.Path(cluster.folder)), flush=True)
+            assert leader.has_ended()
+            gc.collect()  # results of Celery speak to their node when they go, and it may be next
+            leader.start()
+            cluster.wait_until_whole()
+    print("ok")
+
+
+if __name__ == "__main__":
+    main()
