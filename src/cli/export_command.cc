@@ -53,6 +53,10 @@ class ExportCommand final : public Command {
       return kExitFailed;
     }
     fmt::print("{}: {} keys, libraries of functions: {}\n", path_, copied->keys, copied->libraries);
+    if (copied->timed_hashes != 0) {
+      fmt::print("hashes with fields that expire: {}; Redis reads this file from 7.4 on\n",
+                 copied->timed_hashes);
+    }
     return kExitOk;
   }
 

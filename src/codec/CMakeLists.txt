@@ -26,6 +26,7 @@ ostraka_module(
     directory.h
     directory_changes.h
     entry.h
+    field_expiry.h
     http.h
     log_record.h
     operation.h

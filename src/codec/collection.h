@@ -34,6 +34,8 @@ inline constexpr std::uint32_t kElementPresence = 128;
 inline constexpr std::uint32_t kElementLength = 256;
 inline constexpr std::uint32_t kElementAbsent = 512;  // element_put: only if it is; check_element
 inline constexpr std::uint32_t kElementMatching = 1024;  // element_scan: key2 is a pattern
+// Of fields that have a deadline. element_put: it stays; element_all: it follows, an integer.
+inline constexpr std::uint32_t kElementDeadlines = 2048;
 
 // Flags of set_combine and set_store; neither of the first two: the intersection.
 inline constexpr std::uint32_t kCombineUnion = 16;
@@ -99,6 +101,15 @@ class ListReader {
     in.bytes();
   }
   return in.ok();
+}
+
+[[nodiscard]] inline std::uint32_t count_items(base::ByteView list) {
+  std::uint32_t count = 0;
+  ListReader items(list);
+  for (base::ByteView item; items.next(item);) {
+    ++count;
+  }
+  return count;
 }
 
 [[nodiscard]] constexpr bool is_on_lists(OpCode code) {

@@ -80,12 +80,12 @@ void read_fields(base::Reader& in, unsigned fields, Operation& operation) {
 
 // Codes of what belongs together follow each other.
 constexpr std::pair<OpCode, OpCode> kKnown[] = {
-    {OpCode::get, OpCode::memory_of},
+    {OpCode::get, OpCode::field_deadlines},
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
     {OpCode::get_bit, OpCode::note},
-    {OpCode::set, OpCode::swap_keyspaces},
+    {OpCode::set, OpCode::field_put},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
     {OpCode::run_script, OpCode::script_done},
@@ -254,6 +254,11 @@ bool is_removal(OpCode code) {
   return std::ranges::find(kRemovals, code) != std::end(kRemovals);
 }
 
+// Their deadlines go, or they themselves by a time that has passed everywhere.
+bool takes_from_fields(const Operation& operation) {
+  return operation.code == OpCode::field_expire && operation.deadline_ms == 0;
+}
+
 }  // namespace
 
 bool only_removes(base::ByteView command) {
@@ -264,7 +269,7 @@ bool only_removes(base::ByteView command) {
     if (!more.has_value() || !*more) {
       return more.has_value();
     }
-    if (!is_removal(operation.code) && !is_read(operation.code)) {
+    if (!is_removal(operation.code) && !takes_from_fields(operation) && !is_read(operation.code)) {
       return false;
     }
   }

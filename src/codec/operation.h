@@ -57,6 +57,7 @@ enum class OpCode : std::uint8_t {
   // key, number = elements to look at (0: all that one operation may) -> integer: bytes that key
   // and value take, about | nil
   memory_of = 20,
+  field_deadlines = 21,  // key, value = names, flags of codec/field_expiry.h -> array of integers
   // Lists. Indexes as in Redis: from 0, negative ones from the end.
   list_range = 30,  // key, number = start, number2 = end -> array
   list_index = 31,  // key, number -> bytes | nil
@@ -126,7 +127,8 @@ enum class OpCode : std::uint8_t {
   check_version = 112,
   // guard for MSETNX: key; present -> the whole command has no effect, result integer 0
   set_if_absent_all = 113,
-  // key: removes the key iff it has expired at the entry's log time -> integer 0/1
+  // key: removes the key iff it has expired at the entry's log time -> integer 0/1. Of a hash
+  // that stays, up to `number` expired fields.
   remove_expired = 114,
   // number = who writes, for KeyWatcher -> nil. No effect: a barrier in the log
   touch = 115,
@@ -146,6 +148,9 @@ enum class OpCode : std::uint8_t {
   set_move = 124,        // key -> key2, value = member -> integer 0/1
   set_store = 125,       // key = destination, value = keys, flags kCombine* -> integer: size
   swap_keyspaces = 126,  // of whole keyspaces: each shows the keys of the other one -> ok
+  field_expire = 127,    // key, value = names, deadline_ms, flags of codec/field_expiry.h -> array
+  // the same, value = name, value, ...; key2 = a deadline for each, or nothing -> integer 0/1
+  field_put = 128,
   // key, value = score, member, ..., flags kScore* -> integer; kScoreIncrement: the score | nil
   sorted_put = 160,
   sorted_remove = 161,  // a range: as sorted_range, what is given is removed

@@ -29,7 +29,8 @@ enum class Reason : std::uint8_t {
   const OpCode code = operation.code;
   const bool has_one = code == OpCode::set || code == OpCode::remove || code == OpCode::expire_at ||
                        code == OpCode::expire_in || code == OpCode::element_put ||
-                       code == OpCode::list_push || code == OpCode::sorted_put;
+                       code == OpCode::list_push || code == OpCode::sorted_put ||
+                       code == OpCode::field_put;
   return has_one && operation.number2 > 0 && operation.number2 <= because(Reason::georadius)
              ? static_cast<Reason>(operation.number2)
              : Reason::itself;

@@ -14,6 +14,8 @@ ostraka_module(
     internal/elements.cc
     internal/event_names.cc
     internal/extent.cc
+    internal/field_deadlines.cc
+    internal/field_operations.cc
     internal/key_changes.cc
     internal/keyspaces.cc
     internal/maintenance.cc
@@ -40,10 +42,12 @@ ostraka_module(
     internal/state_hash.cc
     internal/transfer_operations.cc
     internal/trial_layer.cc
+    internal/lifetime.cc
     internal/list.cc
     internal/list_operations.cc
     internal/list_search.cc
     internal/live_keys.cc
+    internal/live_members.cc
     internal/stream.cc
     internal/stream_claims.cc
     internal/stream_group.cc
@@ -72,6 +76,7 @@ ostraka_module(
     internal/elements.h
     internal/event_names.h
     internal/extent.h
+    internal/field_deadlines.h
     internal/key_changes.h
     internal/keyspaces.h
     internal/maintenance.h
@@ -92,10 +97,12 @@ ostraka_module(
     internal/sorted_set.h
     internal/split.h
     internal/state_hash.h
+    internal/lifetime.h
     internal/list.h
     internal/list_arguments.h
     internal/list_operations.h
     internal/live_keys.h
+    internal/live_members.h
     internal/stored.h
     internal/stream.h
     internal/stream_group.h
@@ -113,6 +120,8 @@ ostraka_module(
     cluster_version_test.cc
     collection_model_test.cc
     collection_test.cc
+    field_expiry_model_test.cc
+    field_expiry_test.cc
     model_test.cc
     operations_test.cc
     places_test.cc

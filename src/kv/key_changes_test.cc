@@ -1,5 +1,6 @@
 // Whoever wants to know is told which keys apply has changed, and what Redis calls it.
 #include "codec/collection.h"
+#include "codec/field_expiry.h"
 #include "codec/reason.h"
 #include "kv/key_watcher.h"
 #include "kv/test_world.h"
@@ -133,6 +134,34 @@ TEST_F(Watched, OnlyTheWantedKindsAreTold) {
   EXPECT_EQ(events(brief), "");
   replica_.advance_time(10);
   EXPECT_EQ(events(op(OpCode::set, "k", "2")), "expired:k ");
+}
+
+TEST_F(Watched, FieldsThatHaveExpiredAreToldByWhoeverRemovesThem) {
+  const auto put = [&](base::ByteView name, std::int64_t for_ms) {
+    return events({.code = OpCode::field_put,
+                   .keyspace = kSpace,
+                   .flags = codec::kFieldTimed | codec::kFieldFromNow,
+                   .deadline_ms = for_ms,
+                   .key = "h",
+                   .value = items({name, "v"})});
+  };
+  Operation removal = op(OpCode::remove_expired, "h");
+  removal.number = 10;
+  listener_.wanted = {.changes = true, .events = kAllKinds};
+  EXPECT_EQ(put("a", 10), "h new:h hset:h hexpire:h ");
+  put("b", 20);
+  put("c", 30);
+  EXPECT_EQ(events(removal), "");
+  replica_.advance_time(10);
+  EXPECT_EQ(events(removal), "h hexpired:h ");
+  replica_.advance_time(10);
+  EXPECT_EQ(put("b", 10), "h hexpired:h hset:h hexpire:h ");
+  replica_.advance_time(10);
+  EXPECT_EQ(events(removal), "h hexpired:h del:h ");
+  put("a", 10);
+  replica_.advance_time(10);
+  listener_.wanted = {.events = static_cast<std::uint16_t>(EventKind::hash)};
+  EXPECT_EQ(events(op(OpCode::set, "h", "1")), "hexpired:h ");
 }
 
 }  // namespace

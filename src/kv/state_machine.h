@@ -214,7 +214,7 @@ class StateMachine {
 
   // Keys whose deadline is at or before the log time `now`, at most `max`, as an encoded command of
   // remove_expired operations; empty when there is nothing to do. The leader proposes it. `read
-  // now` lets the leader look ahead of applied log time.
+  // now` lets the leader look ahead of applied log time. Hashes with such fields are among them.
   [[nodiscard]] std::string expired_command(base::WallTime now, std::size_t max);
   // Whether a session ends as soon as the log time reaches `now`: in an idle shard only an entry of
   // the leader moves it there.

@@ -85,9 +85,9 @@ void append_string(base::ByteView text, std::string& out) {
   out.append(text);
 }
 
-void append_footer(std::string& payload) {
+void append_footer(std::string& payload, std::uint16_t version) {
   base::Writer out(payload);
-  out.u16(kVersion);
+  out.u16(version);
   out.u64(checksum(payload));
 }
 

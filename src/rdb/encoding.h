@@ -15,13 +15,15 @@ namespace ostraka::rdb {
 
 // What is written: as Redis 7.0 does.
 inline constexpr std::uint16_t kVersion = 10;
+// But for payloads of hashes whose fields expire: as Redis 7.4 does.
+inline constexpr std::uint16_t kVersionWithDeadlines = 12;
 // What is read: as Redis 7.4 and 8.0 do. Unknown forms of a value are refused where they stand.
 inline constexpr std::uint16_t kVersionNewest = 12;
 
 void append_length(std::uint64_t length, std::string& out);
 void append_string(base::ByteView text, std::string& out);
 // Ends a payload: the version, and the checksum of everything.
-void append_footer(std::string& payload);
+void append_footer(std::string& payload, std::uint16_t version = kVersion);
 
 // What stands before the footer; nothing: it is damaged, or of a later version than this.
 [[nodiscard]] std::optional<base::ByteView> read_footer(base::ByteView payload);

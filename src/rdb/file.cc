@@ -31,6 +31,7 @@ constexpr std::uint8_t kEnd = 255;
 
 class Nobody final : public Visitor {
   void on_item(std::string /*item*/) override {}
+  void on_deadline(std::int64_t /*ms*/) override {}
   void on_entry(StreamEntry /*entry*/) override {}
   void on_stream(StreamState /*state*/) override {}
 };

@@ -1,5 +1,6 @@
 // A file and a value of arbitrary bytes: read to an end or an error, within their bounds.
 #include "base/assert.h"
+#include "codec/field_expiry.h"
 #include "rdb/file.h"
 #include "rdb/value.h"
 
@@ -17,6 +18,9 @@ class Counter final : public rdb::Visitor {
 
  private:
   void on_item(std::string item) override { bytes += item.size(); }
+  void on_deadline(std::int64_t ms) override {
+    OSTRAKA_ASSERT(ms >= 0 && ms <= codec::kFieldDeadlineMax, "a deadline that a field can have");
+  }
   void on_entry(rdb::StreamEntry entry) override { bytes += entry.fields.size(); }
   void on_stream(rdb::StreamState state) override {
     for (const rdb::StreamGroup& group : state.groups) {

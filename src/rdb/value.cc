@@ -1,5 +1,7 @@
 #include "rdb/value.h"
 
+#include "codec/field_expiry.h"
+#include "codec/resp_number.h"
 #include "codec/score.h"
 #include "rdb/encoding.h"
 #include "rdb/internal/packed.h"
@@ -35,6 +37,9 @@ constexpr std::uint8_t kListOfPacks = 18;
 constexpr std::uint8_t kStreamCounting = 19;
 constexpr std::uint8_t kSetPacked = 20;
 constexpr std::uint8_t kStreamActive = 21;
+// Both begin with the earliest deadline.
+constexpr std::uint8_t kHashTimed = 24;
+constexpr std::uint8_t kHashTimedPacked = 25;
 
 struct FormRow {
   std::uint8_t form;
@@ -59,6 +64,8 @@ constexpr FormRow kForms[] = {
     {kStreamCounting, DataType::stream},
     {kSetPacked, DataType::set},
     {kStreamActive, DataType::stream},
+    {kHashTimed, DataType::hash},
+    {kHashTimedPacked, DataType::hash},
 };
 
 // Takes a value apart.
@@ -93,6 +100,12 @@ class ValueReader {
         break;
       case kHash:
         add_strings(read_length(in_), 2);
+        break;
+      case kHashTimed:
+        add_timed();
+        break;
+      case kHashTimedPacked:
+        add_timed_pack();
         break;
       case kSortedSetOfTexts:
       case kSortedSet:
@@ -141,6 +154,45 @@ class ValueReader {
       for (unsigned part = 0; part < each; ++part) {
         add(string());
       }
+    }
+  }
+
+  void add_deadline(std::uint64_t ms) {
+    if (ms > codec::kFieldDeadlineMax) {
+      in_.mark_bad();
+    }
+    if (in_.ok()) {
+      visitor_.on_deadline(static_cast<std::int64_t>(ms));
+    }
+  }
+
+  // In front of a field stands 0, or its deadline, counted from 1 for the earliest.
+  void add_timed() {
+    constexpr std::uint64_t kTooLate = codec::kFieldDeadlineMax + 1;  // so that no sum wraps
+    const std::uint64_t earliest = std::min(in_.u64(), kTooLate);
+    for (std::uint64_t left = read_length(in_); left > 0 && in_.ok(); --left) {
+      const std::uint64_t later = read_length(in_);
+      add_deadline(later == 0 ? 0 : earliest + std::min(later - 1, kTooLate));
+      add_strings(1, 2);
+    }
+  }
+
+  // Behind a field and its value stands 0, or its deadline.
+  void add_timed_pack() {
+    in_.u64();
+    std::vector<std::string> field;
+    const bool is_whole = read_listpack(string(), [&](std::string item) {
+      if (field.size() < 2) {
+        field.push_back(std::move(item));
+        return;
+      }
+      add_deadline(static_cast<std::uint64_t>(codec::parse_resp_integer(item).value_or(-1)));
+      add(std::move(field[0]));
+      add(std::move(field[1]));
+      field.clear();
+    });
+    if (!is_whole || !field.empty()) {
+      in_.mark_bad();
     }
   }
 
@@ -225,6 +277,8 @@ std::optional<DataType> type_of(std::uint8_t form) {
   return row == std::end(kForms) ? std::nullopt : std::optional(row->type);
 }
 
+bool has_deadlines(std::uint8_t form) { return form == kHashTimed || form == kHashTimedPacked; }
+
 std::string_view explain_form(std::uint8_t form) {
   switch (form) {
     case 6:
@@ -234,9 +288,7 @@ std::string_view explain_form(std::uint8_t form) {
       return "a hash as Redis wrote it before 2.6";
     case 22:
     case 23:
-    case 24:
-    case 25:
-      return "a hash with fields that expire";
+      return "a hash as Redis wrote it before 7.4 was released";
     default:
       return "a value of a form that is not known, perhaps of a later version";
   }
@@ -265,6 +317,27 @@ std::string write_value(DataType type, const std::vector<base::ByteView>& items)
     } else {
       append_string(items[i], value);
     }
+  }
+  return value;
+}
+
+std::string write_hash(const std::vector<base::ByteView>& items,
+                       const std::vector<std::int64_t>& deadlines) {
+  std::int64_t earliest = 0;
+  for (const std::int64_t ms : deadlines) {
+    earliest = ms > 0 && (earliest == 0 || ms < earliest) ? ms : earliest;
+  }
+  if (earliest == 0) {
+    return write_value(DataType::hash, items);
+  }
+  std::string value(1, static_cast<char>(kHashTimed));
+  base::Writer(value).i64(earliest);
+  append_length(items.size() / 2, value);
+  for (std::size_t i = 0; i < items.size() / 2; ++i) {
+    const bool expires = i < deadlines.size() && deadlines[i] > 0;
+    append_length(expires ? static_cast<std::uint64_t>(deadlines[i] - earliest + 1) : 0, value);
+    append_string(items[2 * i], value);
+    append_string(items[2 * i + 1], value);
   }
   return value;
 }

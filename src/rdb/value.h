@@ -1,5 +1,5 @@
-// Values as Redis writes them into files and payloads of DUMP: all forms of Redis 5 to 7.2 are
-// read, the plain ones of 7.0 are written.
+// Values as Redis writes them into files and payloads of DUMP: all forms of Redis 5 to 8.0 are
+// read, the plain ones of 7.0 are written, and that of 7.4 for a hash whose fields expire.
 //
 // Source: Redis' RDB format, with the ziplists, listpacks and sets of integers that small
 // collections are. In front of a value stands a byte that names its form. Threads: pure functions.
@@ -28,6 +28,8 @@ class Visitor {
   // A string alone; items; members; fields, each with its value; members, each with its score as
   // codec::encode_score() gives it.
   virtual void on_item(std::string item) = 0;
+  // In front of each field of a form that has_deadlines(): ms since 1970, or 0 for none.
+  virtual void on_deadline(std::int64_t ms) = 0;
   // Of a stream: the entries first.
   virtual void on_entry(StreamEntry entry) = 0;
   virtual void on_stream(StreamState state) = 0;
@@ -35,6 +37,8 @@ class Visitor {
 
 // Nothing: not a form that is read here.
 [[nodiscard]] std::optional<codec::DataType> type_of(std::uint8_t form);
+// Whether it is of a hash whose fields may expire, which Redis reads from 7.4 on.
+[[nodiscard]] bool has_deadlines(std::uint8_t form);
 // What a value of another form is, for people.
 [[nodiscard]] std::string_view explain_form(std::uint8_t form);
 
@@ -46,5 +50,8 @@ class Visitor {
 // Of every type but streams, with its form. Items as a Visitor hears of them.
 [[nodiscard]] std::string write_value(codec::DataType type,
                                       const std::vector<base::ByteView>& items);
+// The same with the deadlines of its first fields, 0 for none. Without any it has the plain form.
+[[nodiscard]] std::string write_hash(const std::vector<base::ByteView>& items,
+                                     const std::vector<std::int64_t>& deadlines);
 
 }  // namespace ostraka::rdb

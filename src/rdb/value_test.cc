@@ -3,10 +3,15 @@
 
 #include "codec/score.h"
 #include "rdb/encoding.h"
+#include "rdb/file.h"
+#include "rdb/internal/packed.h"
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
+#include <fstream>
+#include <iterator>
 #include <limits>
 #include <string>
 #include <utility>
@@ -19,6 +24,7 @@ constexpr std::size_t kBytesMax = std::numeric_limits<std::size_t>::max();
 
 struct Heard final : Visitor {
   void on_item(std::string item) override { items.push_back(std::move(item)); }
+  void on_deadline(std::int64_t ms) override { items.push_back("@" + std::to_string(ms)); }
   void on_entry(StreamEntry entry) override { entries.push_back(std::move(entry)); }
   void on_stream(StreamState rest) override { state = std::move(rest); }
 
@@ -148,6 +154,48 @@ TEST(Values, DamagedOnesAndTooLongOnesAreRefused) {
   const std::string value = write_value(codec::DataType::string, {"four"});
   EXPECT_FALSE(read(value, heard, 3));
   EXPECT_TRUE(read(value, heard, 4));
+}
+
+TEST(Values, FieldsKeepTheirDeadlines) {
+  const std::vector<base::ByteView> items = {"a", "1", "b", "2", "c", "3", "d", "4"};
+  EXPECT_EQ(items_of(write_hash(items, {4'102'444'800'000, 0, 7})),
+            (Words{"@4102444800000", "a", "1", "@0", "b", "2", "@7", "c", "3", "@0", "d", "4"}));
+  EXPECT_EQ(write_hash(items, {0, 0}), write_value(codec::DataType::hash, items));
+}
+
+TEST(Values, DeadlinesInBothFormsOfRedis) {
+  std::ifstream in("testdata/redis_7_4.rdb", std::ios::binary);
+  const std::string file(std::istreambuf_iterator<char>(in), {});
+  FileReader reader(file, /*compares=*/true);
+  for (int i = 0; i < 2; ++i) {
+    const Piece piece = reader.next().value().value();
+    EXPECT_EQ(piece.form, piece.key == "packed" ? 25 : 24);
+    const Words items = items_of(static_cast<char>(piece.form) + std::string(piece.value));
+    for (const Words& field :
+         {Words{"@4102444800000", "a"}, Words{"@4102444800500", "b", "2"}, Words{"@0", "c", "3"}}) {
+      EXPECT_FALSE(std::ranges::search(items, field).empty()) << piece.key << field[0];
+    }
+  }
+}
+
+TEST(Values, DeadlinesThatNoFieldCanHaveAreDamage) {
+  const auto packed = [](const Words& words) {
+    ListpackWriter pack;
+    for (const std::string& word : words) {
+      pack.add(word);
+    }
+    return with_string(25, pack.finish()).insert(1, 8, '\0');
+  };
+  EXPECT_EQ(items_of(packed({"a", "1", "5"})), (Words{"@5", "a", "1"}));
+  std::string wraps = write_hash({"a", "1"}, {1});
+  wraps.replace(1, 8, 8, '\xff');
+  wraps[10] = 9;  // eight more than the earliest
+  for (const std::string& value :
+       {packed({"a", "1", "-5"}), packed({"a", "1", "x"}), packed({"a", "1", "5", "b", "2"}),
+        write_hash({"a", "1"}, {std::int64_t{1} << 48}), wraps}) {
+    Heard heard;
+    EXPECT_FALSE(read(value, heard));
+  }
 }
 
 }  // namespace

@@ -30,11 +30,30 @@ def watch(client, number):
     return looks
 
 
+def watch_field(client, number):
+    """The same of a field, as a read, a transaction and a script see it."""
+    key = f"hash{number}"
+    client.call("HSET", key, "stays", 1)
+    client.call("HSETEX", key, "PX", 15 + number % 10, "FIELDS", 1, "goes", 1)
+    (deadline,) = client.call("HPEXPIRETIME", key, "FIELDS", 1, "goes")
+    look, gone = [([("HLEN", key)], 1), ([("HGET", key, "goes")], None),
+                  ([("MULTI",), ("HLEN", key), ("EXEC",)], [1]),
+                  ([("EVAL", "return redis.call('HLEN', KEYS[1])", 1, key)], 1)][number % 4]
+    while True:
+        (seconds, micros), *_, seen = client.pipeline([("TIME",), *look])
+        if seen == gone:
+            return
+        assert int(seconds) * 1000 + int(micros) // 1000 < deadline, (look, deadline, seen)
+
+
 def short_locks():
     with Cluster(3) as cluster:
         cluster.start_all()
         with cluster.wait_for_leader().client() as client:
             looks = sum(watch(client, number) for number in range(KEYS))
+            wait_until(lambda: client.pipeline([("HLEN", "none")]) == [0], 30, "it has hashes")
+            for number in range(KEYS):
+                watch_field(client, number)
         print(f"  {KEYS} keys were gone when their time was over, in {looks} looks", flush=True)
 
 

@@ -22,6 +22,10 @@ if(TARGET ostraka)
            COMMAND ${Python3_EXECUTABLE} tests/redis/script_differential.py
                    --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME redis.field_differential
+           COMMAND ${Python3_EXECUTABLE} tests/redis/field_differential.py
+                   --server $<TARGET_FILE:ostraka>
+           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.waiting
            COMMAND ${Python3_EXECUTABLE} tests/redis/waiting.py --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -29,15 +33,19 @@ if(TARGET ostraka)
            COMMAND ${Python3_EXECUTABLE} tests/redis/dumps.py --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(redis.differential redis.stream_differential redis.event_differential
-                       redis.script_differential redis.waiting redis.dumps
+                       redis.script_differential redis.field_differential redis.waiting redis.dumps
                        PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 300)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
   # Servers in clusters: the harness of the process tests.
   add_test(NAME process.transfer COMMAND ${Python3_EXECUTABLE} transfer.py
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  foreach(way own redis)
+    add_test(NAME process.field_transfer_${way} COMMAND ${Python3_EXECUTABLE} field_transfer.py ${way}
+             WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  endforeach()
   set_tests_properties(
-    process.transfer
+    process.transfer process.field_transfer_own process.field_transfer_redis
     PROPERTIES LABELS process
                SKIP_RETURN_CODE 77
                TIMEOUT 180

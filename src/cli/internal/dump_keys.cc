@@ -3,6 +3,7 @@
 #include "cli/internal/large_value.h"
 #include "cli/internal/redis_server.h"
 #include "rdb/encoding.h"
+#include "rdb/value.h"
 
 #include <fmt/format.h>
 
@@ -21,10 +22,6 @@ namespace {
 constexpr std::uint64_t kDatabases = 16;
 constexpr std::size_t kFooterBytes = 10;
 constexpr std::string_view kDeadline = "PEXPIRETIME";
-
-bool is_unknown_command(std::string_view error) {
-  return error.starts_with("ERR unknown") || error.starts_with("ERR Unknown");
-}
 
 class Copier {
  public:
@@ -134,11 +131,13 @@ class Copier {
 
   base::Status write(std::uint64_t database, std::string_view key,
                      std::optional<std::int64_t> expires_ms, base::ByteView value) {
+    const auto form = static_cast<std::uint8_t>(value.front());
     ++copied_.keys;
+    copied_.timed_hashes += rdb::has_deadlines(form) ? 1 : 0;
     return writer_.add_key({.database = database,
                             .key = std::string(key),
                             .expires_ms = expires_ms,
-                            .form = static_cast<std::uint8_t>(value.front()),
+                            .form = form,
                             .value = value.substr(1)});
   }
 

@@ -15,6 +15,7 @@ namespace ostraka::cli {
 
 struct CopiedKeys {
   std::uint64_t keys = 0;
+  std::uint64_t timed_hashes = 0;  // among them: with fields that expire
   std::uint64_t libraries = 0;
 };
 

@@ -59,6 +59,14 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     }
   }
 
+  // A command has one deadline for its fields.
+  void on_deadline(std::int64_t ms) override {
+    if (ms != deadline_ms_) {
+      flush();
+      deadline_ms_ = ms;
+    }
+  }
+
   void on_entry(rdb::StreamEntry entry) override {
     const std::string id = codec::text_of(entry.id);
     std::vector<std::string_view> words = {"XADD", piece_.key, id};
@@ -91,7 +99,11 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     const std::string before = std::to_string(items_);
     items_ += words_.size();
     std::vector<std::string_view> words = {"EVAL", kPushOnce, "1", piece_.key, before};
-    if (type_ != codec::DataType::list) {
+    const std::string deadline = std::to_string(deadline_ms_);
+    const std::string fields = std::to_string(words_.size() / 2);
+    if (deadline_ms_ != 0) {
+      words = {"HSETEX", piece_.key, "PXAT", deadline, "FIELDS", fields};
+    } else if (type_ != codec::DataType::list) {
       words = {type_ == codec::DataType::set    ? "SADD"
                : type_ == codec::DataType::hash ? "HSET"
                                                 : "ZADD",
@@ -129,7 +141,8 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   codec::DataType type_;
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
-  std::uint64_t items_ = 0;  // in front of these
+  std::uint64_t items_ = 0;       // in front of these
+  std::int64_t deadline_ms_ = 0;  // of these, if they are fields
   base::Status status_;
 };
 

@@ -2,9 +2,11 @@
 
 #include "cli/internal/large_stream.h"
 #include "cli/internal/redis_server.h"
+#include "codec/field_expiry.h"
 #include "codec/score.h"
 #include "rdb/value.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <unordered_map>
@@ -52,10 +54,41 @@ base::Result<std::string> read_ordered(RedisClient& client, std::string_view key
   }
 }
 
+struct Member {
+  std::string value;
+  std::int64_t deadline_ms = 0;
+};
+using Members = std::unordered_map<std::string, Member>;
+
+// A page of HSCAN, with the deadlines that its fields have now. Who has expired since is left out:
+// in the file it would stay for ever.
+base::Status add_fields(RedisClient& client, std::string_view key, std::vector<Reply>& page,
+                        Members& fields) {
+  const std::size_t count = page.size() / 2;
+  const std::string count_text = std::to_string(count);
+  std::vector<std::string_view> words = {"HPEXPIRETIME", key, "FIELDS", count_text};
+  for (std::size_t i = 0; i < count; ++i) {
+    words.push_back(page[2 * i].text);
+  }
+  OSTRAKA_ASSIGN(const Reply told, client.call(words));
+  const bool has_none = told.is_error() && is_unknown_command(told.text);
+  if (!has_none && told.items.size() != count) {
+    return base::fail(base::ErrorCode::invalid_argument, "HPEXPIRETIME: " + told.text);
+  }
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::int64_t ms = has_none ? 0 : told.items[i].integer;
+    if (ms != codec::kFieldIsAbsent) {
+      fields[std::move(page[2 * i].text)] = {.value = std::move(page[2 * i + 1].text),
+                                             .deadline_ms = std::max<std::int64_t>(ms, 0)};
+    }
+  }
+  return {};
+}
+
 // A walk may give an element twice.
 base::Result<std::string> read_unordered(RedisClient& client, std::string_view key,
                                          bool has_pairs) {
-  std::unordered_map<std::string, std::string> elements;
+  Members members;
   std::string cursor = "0";
   std::uint64_t count = kPage;
   do {
@@ -68,18 +101,27 @@ base::Result<std::string> read_unordered(RedisClient& client, std::string_view k
     }
     cursor = page.items[0].text;
     std::vector<Reply>& found = page.items[1].items;
-    for (std::size_t i = 0; i + (has_pairs ? 1 : 0) < found.size(); i += has_pairs ? 2 : 1) {
-      elements[std::move(found[i].text)] = has_pairs ? std::move(found[i + 1].text) : "";
+    if (!has_pairs) {
+      for (Reply& member : found) {
+        members.try_emplace(std::move(member.text));
+      }
+    } else if (!found.empty()) {
+      OSTRAKA_TRY(add_fields(client, key, found, members));
     }
   } while (cursor != "0");
-  std::vector<std::string> items;
-  for (auto& [name, value] : elements) {
+  if (members.empty()) {
+    return std::string();
+  }
+  std::vector<base::ByteView> items;
+  std::vector<std::int64_t> deadlines;
+  for (const auto& [name, member] : members) {
     items.push_back(name);
     if (has_pairs) {
-      items.push_back(std::move(value));
+      items.push_back(member.value);
+      deadlines.push_back(member.deadline_ms);
     }
   }
-  return write(has_pairs ? DataType::hash : DataType::set, items);
+  return has_pairs ? rdb::write_hash(items, deadlines) : rdb::write_value(DataType::set, items);
 }
 
 }  // namespace

@@ -88,6 +88,10 @@ std::int64_t now_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
 }
 
+bool is_unknown_command(std::string_view error) {
+  return error.starts_with("ERR unknown") || error.starts_with("ERR Unknown");
+}
+
 bool is_passing(std::string_view error) {
   constexpr std::array<std::string_view, 8> kPassing = {
       "BUSY ", "NOLEADER", "NOQUORUM", "UNKNOWN", "LOADING", "TRYAGAIN", "CLUSTERDOWN", "DISKFULL"};

@@ -40,6 +40,8 @@ inline constexpr std::string_view kWordTooLong = "longer than 64 MB";
 
 // An error reply for what passes by itself: the same request may be done later, or may have been.
 [[nodiscard]] bool is_passing(std::string_view error);
+// One of a server that is too old for the command.
+[[nodiscard]] bool is_unknown_command(std::string_view error);
 
 // Begins the refusal of an answer with too much in it.
 inline constexpr std::string_view kTooLarge = "ERR more elements than one command";

@@ -23,6 +23,7 @@ ostraka_module(
     internal/encode_blocking.cc
     internal/encode_collections.cc
     internal/encode_dump.cc
+    internal/encode_field_expiry.cc
     internal/encode_geo.cc
     internal/encode_hyperloglogs.cc
     internal/encode_keys.cc
@@ -182,6 +183,7 @@ ostraka_module(
     connection_test.cc
     drain_test.cc
     dump_test.cc
+    field_expiry_test.cc
     function_test.cc
     geo_test.cc
     hyperloglogs_test.cc

@@ -94,12 +94,14 @@ base::Result<Collection::Found> Collection::take(base::ByteView record) {
   spread_ = kv::is_spread(record);
   if (!spread_) {
     OSTRAKA_TRY(packed::check(record));
+    had_attributes_ = has_attributes(record);
     return Found::present;
   }
   OSTRAKA_ASSIGN(const Root root, decode_root(record));
   size_ = root.size;
   serial_ = root.serial;
   attributes_ = root.attributes;
+  had_attributes_ = !attributes_.empty();
   home_ = root.home;
   rows_.clear();
   append_rows_of(rows_, keys_.selected(), root);
@@ -249,6 +251,18 @@ base::Result<bool> Collection::remove(Part part, base::ByteView key) {
   changed_ = true;
   keys_.state().elements.remove(row_);
   return true;
+}
+
+void Collection::remove_known(Part part, base::ByteView key) {
+  changed_ = true;
+  if (spread_) {
+    make_row(part, key);
+    keys_.state().elements.remove(row_);
+    --size_;
+  } else {
+    packed_key(key_, part, key);
+    packed::remove(body(), key_, true);
+  }
 }
 
 void Collection::spread() {

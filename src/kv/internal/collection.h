@@ -53,6 +53,10 @@ void encode_root(const Root& root, std::string& record);
 [[nodiscard]] inline bool is_spread(base::ByteView record) {
   return record.starts_with(static_cast<char>(Form::spread));
 }
+[[nodiscard]] inline bool has_attributes(base::ByteView record) {
+  const std::size_t length_at = is_spread(record) ? 1 : packed::kHeaderBytes;
+  return record.size() > length_at && record[length_at] != 0;
+}
 // What the rows of a collection begin with. `stored_key` is any key of its generation, as stored.
 void append_rows_of(std::string& out, base::ByteView stored_key, const Root& root);
 
@@ -76,12 +80,17 @@ class Collection {
   // Ends a change. Without elements the key is gone, unless it is a stream.
   void commit(model::LogIndex index);
 
+  [[nodiscard]] codec::DataType type() const { return type_; }
+  // Whether commit() has something to write.
+  [[nodiscard]] bool is_changed() const { return changed_; }
   [[nodiscard]] std::uint64_t size() const;
   // Whether its elements are rows of their own.
   [[nodiscard]] bool is_spread() const { return spread_; }
   // Few bytes that a type keeps in the record itself; empty at first.
   [[nodiscard]] base::ByteView attributes() const;
   void set_attributes(base::ByteView attributes);
+  // Whether open() or edit() found any.
+  [[nodiscard]] bool had_attributes() const { return had_attributes_; }
 
   // The value is valid until the next call.
   [[nodiscard]] base::Result<std::optional<base::ByteView>> find(Part part, base::ByteView key);
@@ -91,6 +100,8 @@ class Collection {
   [[nodiscard]] base::Result<bool> add(Part part, base::ByteView key, base::ByteView value);
   // Whether it was there; as put().
   [[nodiscard]] base::Result<bool> remove(Part part, base::ByteView key);
+  // Of a counted part, one that is there: its value, which may be large, is not read.
+  void remove_known(Part part, base::ByteView key);
 
  private:
   friend class ElementWalk;
@@ -111,6 +122,7 @@ class Collection {
   std::string own_;  // packed, else
   bool spread_ = false;
   bool changed_ = false;
+  bool had_attributes_ = false;
   bool anew_ = false;  // what the key held before is not what is written
   std::int64_t deadline_ms_ = 0;
   // Of a spread one:

@@ -22,6 +22,7 @@ using codec::type_in;
 
 namespace {
 
+using Deadline = LiveMembers::Deadline;
 using Found = Collection::Found;
 
 constexpr std::int64_t kScannedMax = 10'000;
@@ -70,8 +71,10 @@ bool fits_type(const codec::Operation& operation) {
   }
 }
 
-// Names that are no list, none at all, or too long.
-bool refuses_names(const codec::Operation& operation, std::size_t step, codec::ResultWriter& out) {
+}  // namespace
+
+bool CollectionOperations::refuses_names(const Operation& operation, std::size_t step,
+                                         Writer& out) {
   ListReader items(operation.value);
   base::ByteView item;
   std::size_t count = 0;
@@ -86,8 +89,6 @@ bool refuses_names(const codec::Operation& operation, std::size_t step, codec::R
   }
   return !is_good || !fits;
 }
-
-}  // namespace
 
 bool CollectionOperations::accepts(Found found, Writer& out) {
   if (found == Found::other_type) {
@@ -112,6 +113,9 @@ base::Status CollectionOperations::perform(const Operation& operation, model::Lo
       {OpCode::element_random, &CollectionOperations::random},
       {OpCode::element_take, &CollectionOperations::take},
       {OpCode::hash_increment, &CollectionOperations::hash_increment},
+      {OpCode::field_deadlines, &CollectionOperations::field_deadlines},
+      {OpCode::field_expire, &CollectionOperations::field_expire},
+      {OpCode::field_put, &CollectionOperations::field_put},
       {OpCode::set_combine, &CollectionOperations::combine},
       {OpCode::set_store, &CollectionOperations::store},
       {OpCode::set_move, &CollectionOperations::move},
@@ -196,21 +200,24 @@ base::Status CollectionOperations::encoding_of(const Operation& operation, Write
     OSTRAKA_TRY(walk.status());
   }
   const base::ByteView large = type == DataType::sorted_set ? "skiplist" : "hashtable";
-  out.bytes(!compact ? large : is_set ? "intset" : "listpack");
+  const bool has_deadlines = type == DataType::hash && collection.had_attributes();
+  const base::ByteView small = has_deadlines ? "listpackex" : "listpack";
+  out.bytes(!compact ? large : is_set ? "intset" : small);
   return {};
 }
 
 base::Status CollectionOperations::count(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
   if (accepts(found, out)) {
-    out.integer(found == Found::present ? static_cast<std::int64_t>(collection.size()) : 0);
+    OSTRAKA_ASSIGN(const std::uint64_t size, found == Found::present ? collection.size() : 0);
+    out.integer(static_cast<std::int64_t>(size));
   }
   return {};
 }
 
 base::Status CollectionOperations::get(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
@@ -223,7 +230,7 @@ base::Status CollectionOperations::get(const Operation& operation, Writer& out) 
   for (; names.next(name) && items_.size() <= kAnswerBytesMax; ++count) {
     std::optional<base::ByteView> value;
     if (found == Found::present && name.size() <= kElementNameMax) {
-      OSTRAKA_ASSIGN(value, collection.find(Part::members, name));
+      OSTRAKA_ASSIGN(value, collection.find(name));
     }
     if (has(operation, codec::kElementPresence)) {
       items.integer(value.has_value() ? 1 : 0);
@@ -248,7 +255,7 @@ base::Status CollectionOperations::get(const Operation& operation, Writer& out) 
 }
 
 base::Status CollectionOperations::all(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
@@ -257,17 +264,31 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
     out.array(0);
     return {};
   }
-  if (collection.size() > kElementsMax) {
+  if (collection.stored().size() > kElementsMax) {
     out.failure(Failure::too_many_elements);
     return {};
   }
   items_.clear();
   Writer items(items_);
   std::uint32_t count = 0;
-  ElementWalk walk(collection, Part::members);
+  const bool tells_deadlines =
+      collection.has_deadlines() && has(operation, codec::kElementDeadlines);
+  ElementWalk walk(collection.stored(), Part::members);
   for (; walk.valid() && items_.size() <= kAnswerBytesMax; walk.next()) {
-    write_element(operation, walk.key(), walk.value(), items);
+    const base::ByteView name = walk.key();
+    std::int64_t deadline = 0;
+    if (tells_deadlines || collection.hides_some()) {
+      OSTRAKA_ASSIGN(deadline, collection.deadline_of(name));
+    }
+    if (keys_.state().expired(deadline)) {
+      continue;
+    }
+    write_element(operation, name, walk.value(), items);
     count += items_per_element(operation);
+    if (tells_deadlines && deadline != 0) {
+      items.integer(deadline);
+      ++count;
+    }
   }
   OSTRAKA_TRY(walk.status());
   if (items_.size() > kAnswerBytesMax) {
@@ -281,7 +302,7 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
 
 // A page ends between two places, so that the next one begins behind all of this one.
 base::Status CollectionOperations::scan(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
@@ -292,7 +313,8 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
   std::uint64_t next = 0;
   if (found == Found::present) {
     const std::int64_t examined_max = std::clamp<std::int64_t>(operation.number2, 1, kScannedMax);
-    auto walk = ElementWalk::members_from(collection, static_cast<std::uint64_t>(operation.number));
+    auto walk = ElementWalk::members_from(collection.stored(),
+                                          static_cast<std::uint64_t>(operation.number));
     std::uint64_t last = 0;
     for (std::int64_t i = 0; walk.valid(); ++i, walk.next()) {
       const bool is_full = i >= examined_max || items_.size() > kScanBytesMax;
@@ -301,8 +323,9 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
         break;
       }
       last = walk.place();
-      if (!has(operation, codec::kElementMatching) ||
-          base::glob_matches(operation.key2, walk.key())) {
+      OSTRAKA_ASSIGN(const bool expired, collection.has_expired(walk.key()));
+      if (!expired && (!has(operation, codec::kElementMatching) ||
+                       base::glob_matches(operation.key2, walk.key()))) {
         write_element(operation, walk.key(), walk.value(), items);
         count += items_per_element(operation);
       }
@@ -317,7 +340,7 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
 }
 
 base::Status CollectionOperations::random(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
@@ -328,13 +351,13 @@ base::Status CollectionOperations::random(const Operation& operation, Writer& ou
       number < 0 ? -static_cast<std::uint64_t>(number) : static_cast<std::uint64_t>(number);
   std::vector<Drawn> drawn;
   if (found == Found::present) {
-    const std::uint64_t count = number < 0 ? wanted : std::min(wanted, collection.size());
-    if (count > kElementsMax) {
+    OSTRAKA_ASSIGN(const bool done,
+                   draw_members(collection, wanted, number < 0,
+                                static_cast<std::uint64_t>(operation.number2), drawn));
+    if (!done) {
       out.failure(Failure::too_many_elements);
       return {};
     }
-    OSTRAKA_TRY(draw_members(collection, count, number < 0,
-                             static_cast<std::uint64_t>(operation.number2), drawn));
   }
   if (alone) {
     drawn.empty() ? out.nil() : out.bytes(drawn.front().name);
@@ -352,11 +375,13 @@ base::Status CollectionOperations::put(const Operation& operation, Writer& out) 
   if (refuses_names(operation, is_hash ? 2 : 1, out)) {
     return {};
   }
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.edit(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
   }
+  const auto deadline =
+      has(operation, codec::kElementDeadlines) ? Deadline::kept : Deadline::dropped;
   std::int64_t added = 0;
   ListReader items(operation.value);
   base::ByteView name;
@@ -367,17 +392,17 @@ base::Status CollectionOperations::put(const Operation& operation, Writer& out) 
     }
     // What a set has already does not change it.
     const bool only_new = !is_hash || has(operation, codec::kElementAbsent);
-    OSTRAKA_ASSIGN(const bool is_new, only_new ? collection.add(Part::members, name, value)
-                                               : collection.put(Part::members, name, value));
+    OSTRAKA_ASSIGN(const bool is_new,
+                   only_new ? collection.add(name, value) : collection.put(name, value, deadline));
     added += is_new ? 1 : 0;
   }
-  collection.commit(index_);
+  OSTRAKA_TRY(collection.commit(index_));
   out.integer(added);
   return {};
 }
 
 base::Status CollectionOperations::remove(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.edit(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
@@ -387,17 +412,17 @@ base::Status CollectionOperations::remove(const Operation& operation, Writer& ou
   base::ByteView name;
   while (found == Found::present && names.next(name)) {
     if (name.size() <= kElementNameMax) {
-      OSTRAKA_ASSIGN(const bool was_there, collection.remove(Part::members, name));
+      OSTRAKA_ASSIGN(const bool was_there, collection.remove(name));
       removed += was_there ? 1 : 0;
     }
   }
-  collection.commit(index_);
+  OSTRAKA_TRY(collection.commit(index_));
   out.integer(removed);
   return {};
 }
 
 base::Status CollectionOperations::take(const Operation& operation, Writer& out) {
-  Collection collection(keys_, type_in(operation.flags));
+  LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.edit(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
@@ -407,13 +432,13 @@ base::Status CollectionOperations::take(const Operation& operation, Writer& out)
       static_cast<std::uint64_t>(alone ? 1 : std::max<std::int64_t>(operation.number, 0));
   std::vector<Drawn> drawn;
   if (found == Found::present) {
-    const std::uint64_t count = std::min(wanted, collection.size());
-    if (count > kElementsMax) {
+    OSTRAKA_ASSIGN(const bool done,
+                   draw_members(collection, wanted, false,
+                                static_cast<std::uint64_t>(operation.number2), drawn));
+    if (!done) {
       out.failure(Failure::too_many_elements);
       return {};
     }
-    OSTRAKA_TRY(draw_members(collection, count, false,
-                             static_cast<std::uint64_t>(operation.number2), drawn));
   }
   if (!alone) {
     out.array(static_cast<std::uint32_t>(drawn.size()));
@@ -421,10 +446,10 @@ base::Status CollectionOperations::take(const Operation& operation, Writer& out)
     out.nil();
   }
   for (const Drawn& element : drawn) {
-    OSTRAKA_TRY(collection.remove(Part::members, element.name));
+    OSTRAKA_TRY(collection.remove(element.name));
     out.bytes(element.name);
   }
-  collection.commit(index_);
+  OSTRAKA_TRY(collection.commit(index_));
   return {};
 }
 
@@ -433,12 +458,12 @@ base::Status CollectionOperations::hash_increment(const Operation& operation, Wr
     out.failure(Failure::too_long);
     return {};
   }
-  Collection hash(keys_, DataType::hash);
+  LiveMembers hash(keys_, DataType::hash);
   OSTRAKA_ASSIGN(const Found found, hash.edit(operation.keyspace, operation.key));
   if (!accepts(found, out)) {
     return {};
   }
-  OSTRAKA_ASSIGN(const auto present, hash.find(Part::members, operation.key2));
+  OSTRAKA_ASSIGN(const auto present, hash.find(operation.key2));
   const auto old = present.has_value() ? parse_integer(*present) : 0;
   const auto sum = old.has_value() ? checked_add(*old, operation.number) : std::nullopt;
   if (!sum.has_value()) {
@@ -447,18 +472,18 @@ base::Status CollectionOperations::hash_increment(const Operation& operation, Wr
   }
   std::string text;
   write_integer(*sum, text);
-  OSTRAKA_TRY(hash.put(Part::members, operation.key2, text));
-  hash.commit(index_);
+  OSTRAKA_TRY(hash.put(operation.key2, text, Deadline::kept));
+  OSTRAKA_TRY(hash.commit(index_));
   out.integer(*sum);
   return {};
 }
 
 base::Result<bool> CollectionOperations::holds(const Operation& guard) {
-  Collection hash(keys_, DataType::hash);
+  LiveMembers hash(keys_, DataType::hash);
   OSTRAKA_ASSIGN(const Found found, hash.open(guard.keyspace, guard.key));
   std::optional<base::ByteView> value;
   if (found == Found::present && guard.key2.size() <= kElementNameMax) {
-    OSTRAKA_ASSIGN(value, hash.find(Part::members, guard.key2));
+    OSTRAKA_ASSIGN(value, hash.find(guard.key2));
   }
   if (found == Found::other_type || value.has_value() == has(guard, codec::kElementAbsent)) {
     return false;

@@ -11,6 +11,7 @@
 #include "codec/result_value.h"
 #include "kv/internal/collection.h"
 #include "kv/internal/live_keys.h"
+#include "kv/internal/live_members.h"
 
 #include <cstdint>
 #include <set>
@@ -32,6 +33,12 @@ class CollectionOperations {
                                      codec::ResultWriter& out);
   // Of check_element.
   [[nodiscard]] base::Result<bool> holds(const codec::Operation& guard);
+  // Of remove_expired, when the key stays.
+  [[nodiscard]] base::Status remove_expired_fields(const codec::Operation& operation,
+                                                   model::LogIndex index);
+  // For WATCH and guards: that of its last write, and another one with each field that has expired.
+  [[nodiscard]] base::Result<std::uint64_t> version_of_hash(const codec::Operation& operation,
+                                                            std::uint64_t written);
 
  private:
   using Operation = codec::Operation;
@@ -40,6 +47,9 @@ class CollectionOperations {
 
   // False, with the answer written, when the key has another type.
   static bool accepts(Collection::Found found, Writer& out);
+  // True, likewise, when the names are no list, none at all, or too long. Each `step`-th item is
+  // one.
+  static bool refuses_names(const Operation& operation, std::size_t step, Writer& out);
 
   [[nodiscard]] base::Status type_of(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status encoding_of(const Operation& operation, Writer& out);
@@ -53,6 +63,11 @@ class CollectionOperations {
   [[nodiscard]] base::Status remove(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status take(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status hash_increment(const Operation& operation, Writer& out);
+
+  // field_operations.cc
+  [[nodiscard]] base::Status field_deadlines(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status field_expire(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status field_put(const Operation& operation, Writer& out);
 
   // set_operations.cc
   [[nodiscard]] base::Status combine(const Operation& operation, Writer& out);
@@ -70,12 +85,13 @@ class CollectionOperations {
 
 // Draws members by a random number: of the same collection the same ones. `count` different ones,
 // or all of them when it has no more; with `repeats` each draw is made anew. Appends name and value
-// of each. Errors: as Collection.
+// of each. False: more would have to be looked at than one operation may. Errors: as Collection.
 struct Drawn {
   std::string name;
   std::string value;
 };
-[[nodiscard]] base::Status draw_members(const Collection& collection, std::uint64_t count,
-                                        bool repeats, std::uint64_t seed, std::vector<Drawn>& out);
+[[nodiscard]] base::Result<bool> draw_members(LiveMembers& members, std::uint64_t count,
+                                              bool repeats, std::uint64_t seed,
+                                              std::vector<Drawn>& out);
 
 }  // namespace ostraka::kv

@@ -1,6 +1,7 @@
 #include "kv/internal/cursor.h"
 
 #include "base/assert.h"
+#include "kv/internal/lifetime.h"
 #include "versioned/record.h"
 
 #include <algorithm>
@@ -115,7 +116,7 @@ base::Result<bool> Cursor::read(Live& live) const {
             .version = slot->version,
             .type = slot->type};
   }
-  return !state_.expired(live.deadline_ms);
+  return !state_.expired(lifetime_of(live).end_ms);
 }
 
 void Cursor::release() {

@@ -38,6 +38,7 @@ constexpr Row kRows[] = {
     {OpCode::expire_in, {EventKind::generic, "expire"}},
     {OpCode::persist, {EventKind::generic, "persist"}},
     {OpCode::hash_increment, {EventKind::hash, "hincrby"}},
+    {OpCode::field_put, {EventKind::hash, "hset", true}},
     {OpCode::element_take, {EventKind::set, "spop", true}},
     {OpCode::sorted_range_store, {EventKind::sorted_set, "zrangestore"}},
     {OpCode::list_trim, {EventKind::list, "ltrim", true}},

@@ -1,6 +1,7 @@
 #include "kv/internal/key_changes.h"
 
 #include "codec/collection.h"
+#include "codec/field_expiry.h"
 #include "codec/reason.h"
 #include "kv/internal/event_names.h"
 #include "versioned/key.h"
@@ -75,6 +76,8 @@ void KeyChanges::end_operation(const Operation& operation) {
     }
   }
   touched_.clear();
+  expired_fields_ = false;
+  past_deadline_ = false;
 }
 
 model::KeyspaceId KeyChanges::keyspace_of(const Touched& touched) const {
@@ -107,6 +110,12 @@ void KeyChanges::name_events(const Operation& operation) {
     if (touched.before == Before::expired) {
       add_event(keyspace, key_of(touched), EventKind::expired, kExpired);
     }
+    if (touched.before == Before::emptied || expired_fields_) {
+      add_event(keyspace, key_of(touched), EventKind::hash, "hexpired");
+    }
+    if (touched.before == Before::emptied) {
+      add_event(keyspace, key_of(touched), EventKind::generic, kRemoved);
+    }
     const bool is_new = touched.before != Before::live || makes_anew(operation.code);
     if (touched.is_there && is_new) {
       add_event(keyspace, key_of(touched), EventKind::created, kCreated);
@@ -118,6 +127,16 @@ void KeyChanges::name_events(const Operation& operation) {
   }
   for (const Touched& touched : touched_) {
     name_one(operation, touched);
+  }
+}
+
+// What has become of their deadlines.
+void KeyChanges::name_fields(const Operation& operation) {
+  if ((operation.flags & codec::kFieldTimed) != 0) {
+    add_event(operation.keyspace, operation.key, EventKind::hash,
+              past_deadline_ ? "hdel" : "hexpire");
+  } else if (operation.code == OpCode::field_expire) {
+    add_event(operation.keyspace, operation.key, EventKind::hash, "hpersist");
   }
 }
 
@@ -166,6 +185,9 @@ void KeyChanges::name_one(const Operation& operation, const Touched& touched) {
   const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for;
   if (touched.is_there || event.is_of_removal || sets) {
     add_event(keyspace, key, event.kind, event.name);
+  }
+  if (operation.code == OpCode::field_expire || operation.code == OpCode::field_put) {
+    name_fields(operation);
   }
   if (operation.code == OpCode::stream_add && trimmed_) {
     add_event(keyspace, key, EventKind::stream, "xtrim");

@@ -22,8 +22,9 @@ namespace ostraka::kv {
 
 class KeyChanges {
  public:
-  // What a key was before it was written, as far as that is known.
-  enum class Before : std::uint8_t { absent, expired, live };
+  // What a key was before it was written, as far as that is known. Emptied: a hash all of whose
+  // fields had expired.
+  enum class Before : std::uint8_t { absent, expired, emptied, live };
 
   // All of them outlive it; the watcher may be null.
   KeyChanges(model::ShardId shard, KeyWatcher* watcher, const Keyspaces& keyspaces,
@@ -45,6 +46,9 @@ class KeyChanges {
   void note(base::ByteView stored_key, Before before, bool is_there);
   // The operation has removed entries of the stream to which it has added one.
   void note_trimmed(bool trimmed) { trimmed_ = trimmed; }
+  // It has removed fields that had expired; or some to which it gave a deadline that has passed.
+  void note_expired_fields() { expired_fields_ = is_on_; }
+  void note_past_deadline() { past_deadline_ = is_on_; }
   void end_operation(const codec::Operation& operation);
   void note_all() { all_changed_ = all_changed_ || is_on_; }
   // The state is what the engine holds: what is applied again is not told again, and a snapshot may
@@ -71,6 +75,7 @@ class KeyChanges {
   void add_event(model::KeyspaceId keyspace, base::ByteView key, EventKind kind,
                  std::string_view name);
   void name_events(const codec::Operation& operation);
+  void name_fields(const codec::Operation& operation);
   void name_pair(const codec::Operation& operation);
   void name_one(const codec::Operation& operation, const Touched& touched);
   [[nodiscard]] model::KeyspaceId keyspace_of(const Touched& touched) const;
@@ -86,6 +91,8 @@ class KeyChanges {
   bool is_on_ = false;
   bool all_changed_ = false;
   bool trimmed_ = false;
+  bool expired_fields_ = false;
+  bool past_deadline_ = false;
   bool is_repeated_ = false;  // the command was told before
   std::uint64_t version_ = 0;
   std::uint64_t repeated_until_ = 0;

@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "kv/internal/collection.h"
+#include "kv/internal/lifetime.h"
 #include "versioned/record.h"
 
 #include <algorithm>
@@ -63,7 +64,7 @@ base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key
           .deadline_ms = record.deadline_ms,
           .version = record.version,
           .type = record.type};
-  return present && !state_.expired(live.deadline_ms);
+  return present && !state_.expired(lifetime_of(live).end_ms);
 }
 
 base::Result<Slot*> LiveKeys::edit(model::KeyspaceId keyspace, base::ByteView key) {
@@ -83,7 +84,9 @@ base::Result<Slot*> LiveKeys::edit(model::KeyspaceId keyspace, base::ByteView ke
   if (present) {
     slot.value.assign(record.value);
     slot.deadline_ms = record.deadline_ms;
-    slot.stored_deadline_ms = record.deadline_ms;
+    const Lifetime lifetime = lifetime_of(record);
+    slot.end_ms = lifetime.end_ms;
+    slot.stored_due_ms = lifetime.due_ms;
     slot.version = record.version;
     slot.type = record.type;
   }
@@ -103,7 +106,9 @@ Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
 }
 
 void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_ms) {
-  if (state_.expired(deadline_ms)) {
+  const Lifetime lifetime =
+      lifetime_of(Live{.value = slot.value, .deadline_ms = deadline_ms, .type = slot.type});
+  if (state_.expired(lifetime.end_ms)) {
     remove(slot);
     return;
   }
@@ -117,8 +122,9 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_
   slot.dirty = true;
   slot.emitted = false;
   slot.deadline_ms = deadline_ms;
-  if (deadline_ms != 0) {
-    state_.deadline_min = std::min(state_.deadline_min, deadline_ms);
+  slot.end_ms = lifetime.end_ms;
+  if (lifetime.due_ms != 0) {
+    state_.deadline_min = std::min(state_.deadline_min, lifetime.due_ms);
   }
   state_.pending.note_change(slot);
   state_.awaited.note(slot.key);
@@ -137,7 +143,8 @@ void LiveKeys::release(const Slot& slot) {
 
 void LiveKeys::note_change(const Slot& before, bool is_there) {
   using Before = KeyChanges::Before;
-  const Before was = is_live(before) ? Before::live : Before::expired;
+  const Before ended = before.end_ms == before.deadline_ms ? Before::expired : Before::emptied;
+  const Before was = is_live(before) ? Before::live : ended;
   state_.changes.note(before.key, before.present ? was : Before::absent, is_there);
 }
 
@@ -156,6 +163,7 @@ void LiveKeys::remove(Slot& slot) {
   }
   slot.type = 0;
   slot.deadline_ms = 0;
+  slot.end_ms = 0;
   slot.version = 0;
   state_.pending.note_change(slot);
 }

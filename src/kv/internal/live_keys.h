@@ -35,10 +35,10 @@ class LiveKeys {
   [[nodiscard]] Slot& overwrite(model::KeyspaceId keyspace, base::ByteView key);
 
   [[nodiscard]] bool is_live(const Slot& slot) const {
-    return slot.present && !state_.expired(slot.deadline_ms);
+    return slot.present && !state_.expired(slot.end_ms);
   }
   // The slot's value has been set: makes it a write of this entry. A deadline that has passed
-  // removes the key at once.
+  // removes the key at once; so do those of all fields of a hash.
   void written(Slot& slot, model::LogIndex index, std::int64_t deadline_ms);
   void remove(Slot& slot);
   // A string is about to be written into the slot, whatever it holds.

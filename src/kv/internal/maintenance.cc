@@ -1,6 +1,7 @@
 #include "kv/internal/maintenance.h"
 
 #include "codec/operation.h"
+#include "kv/internal/lifetime.h"
 #include "kv/internal/meta_record.h"
 #include "kv/internal/stored.h"
 #include "versioned/record.h"
@@ -9,6 +10,7 @@
 #include <limits>
 #include <optional>
 #include <utility>
+#include <vector>
 
 namespace ostraka::kv {
 namespace {
@@ -16,9 +18,28 @@ namespace {
 // Of keys that one call examines for the expiry index.
 constexpr std::size_t kIndexedBytesMax = std::size_t{1} << 20;
 
+struct DueKey {
+  model::KeyspaceId keyspace;
+  std::string key;
+  bool loses_fields = false;
+};
+
+// Hashes get equal shares of `fields_max`, so that a large one does not let the others wait.
+std::string removal_of(const std::vector<DueKey>& keys, std::size_t fields_max) {
+  const std::int64_t hashes = std::ranges::count_if(keys, &DueKey::loses_fields);
+  codec::CommandBuilder command;
+  for (const DueKey& due : keys) {
+    command.add({.code = codec::OpCode::remove_expired,
+                 .keyspace = due.keyspace,
+                 .number = due.loses_fields ? static_cast<std::int64_t>(fields_max) / hashes : 0,
+                 .key = due.key});
+  }
+  return command.take();
+}
+
 }  // namespace
 
-base::Result<bool> Maintenance::is_current(base::ByteView index_key) {
+base::Result<Maintenance::Ending> Maintenance::ending_at(base::ByteView index_key) {
   if (index_key.size() < kExpiryPrefixBytes) {
     return base::fail(base::ErrorCode::corruption, "expiry index key");
   }
@@ -26,32 +47,37 @@ base::Result<bool> Maintenance::is_current(base::ByteView index_key) {
   OSTRAKA_ASSIGN(const versioned::StoredKey key, versioned::decode_key(stored));
   if (key.prefix.generation != state_.keyspaces.generation(key.prefix.keyspace) ||
       !state_.extent.holds(key.prefix.keyspace, key.user_key)) {
-    return false;
+    return Ending::nothing;
   }
   OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, stored, record_));
   if (!present) {
-    return false;
+    return Ending::nothing;
   }
   OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(record_));
-  return record.header.deadline_ms == deadline_of(index_key);
+  const Lifetime lifetime = lifetime_of(record);
+  if (lifetime.due_ms != deadline_of(index_key)) {
+    return Ending::nothing;
+  }
+  return lifetime.due_ms == lifetime.end_ms ? Ending::key : Ending::fields;
 }
 
 // Stale entries count against the bound too, but are gone afterwards.
 base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::size_t max) {
   constexpr std::size_t kStalePerKey = 4;
+  constexpr std::size_t kFieldsPerKey = 4;
   if (max == 0 || now.as_milliseconds() < state_.deadline_min) {
     return std::string();
   }
   OSTRAKA_TRY(state_.write());  // the index is read from the engine
   const std::size_t examined_max = max * kStalePerKey;
-  codec::CommandBuilder command;
+  std::vector<DueKey> due;
   const auto it = state_.engine.iterate({.family = port::Family::expiry,
                                          .lower = shard_begin(state_.shard),
                                          .upper = shard_end(state_.shard)});
   std::size_t examined = 0;
   bool found = false;
   for (it->seek_first(); it->valid(); it->next()) {
-    if (command.operation_count() == max || examined++ == examined_max) {
+    if (due.size() == max || examined++ == examined_max) {
       found = true;
       break;
     }
@@ -63,24 +89,24 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
       found = true;
       break;
     }
-    OSTRAKA_ASSIGN(const bool current, is_current(it->key()));
-    if (!current) {
+    OSTRAKA_ASSIGN(const Ending ending, ending_at(it->key()));
+    if (ending == Ending::nothing) {
       batch_->remove(port::Family::expiry, it->key());
       continue;
     }
     found = true;
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
-    command.add({.code = codec::OpCode::remove_expired,
-                 .keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
-                 .key = state_.extent.key_at(key.user_key)});
+    due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
+                   .key = std::string(state_.extent.key_at(key.user_key)),
+                   .loses_fields = ending == Ending::fields});
   }
   OSTRAKA_TRY(it->status());
   OSTRAKA_TRY(write());
   if (!found) {
     state_.deadline_min = std::numeric_limits<std::int64_t>::max();
   }
-  return command.operation_count() == 0 ? std::string() : command.take();
+  return due.empty() ? std::string() : removal_of(due, max * kFieldsPerKey);
 }
 
 // What waits for the engine goes on waiting when there is nothing to do: handed over here, it would
@@ -134,7 +160,7 @@ base::Status Maintenance::build_index(std::size_t budget) {
        it->next(), --budget) {
     bytes += it->value().size();
     OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(it->value()));
-    const std::int64_t deadline = record.header.deadline_ms;
+    const std::int64_t deadline = lifetime_of(record).due_ms;
     if (deadline != 0) {
       expiry_key(entry, state_.shard, deadline, it->key());
       batch_->put(port::Family::expiry, entry, {});
@@ -212,8 +238,8 @@ base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
       return true;
     }
     --budget;
-    OSTRAKA_ASSIGN(const bool current, is_current(it->key()));
-    if (!current) {
+    OSTRAKA_ASSIGN(const Ending ending, ending_at(it->key()));
+    if (ending == Ending::nothing) {
       batch_->remove(port::Family::expiry, it->key());
     }
   }

@@ -12,6 +12,7 @@
 #include "kv/internal/element_garbage.h"
 #include "kv/internal/shard_state.h"
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -42,8 +43,9 @@ class Maintenance {
   // Examines at most `budget` keys of a shard whose expiry index is not whole.
   [[nodiscard]] base::Status build_index(std::size_t budget);
   [[nodiscard]] base::Result<bool> sweep_index(std::size_t& budget);
-  // Whether an entry of the expiry index is that of a key's present deadline.
-  [[nodiscard]] base::Result<bool> is_current(base::ByteView index_key);
+  // What ends at the time of an entry of the expiry index; nothing: the entry is stale.
+  enum class Ending : std::uint8_t { nothing, key, fields };
+  [[nodiscard]] base::Result<Ending> ending_at(base::ByteView index_key);
   [[nodiscard]] base::Status write();
 
   ShardState& state_;

@@ -45,8 +45,9 @@ base::Status Operations::perform_watched(std::span<const Operation> operations, 
   changes.begin_command(operations, index_.value());
   // Of a key that is overwritten unseen nobody would know that it was there, or that its time was
   // over.
-  const bool looks = changes.wants(EventKind::created) ||
-                     (changes.wants(EventKind::expired) && state_.expired(state_.deadline_min));
+  const bool wants_ends = changes.wants(EventKind::expired) || changes.wants(EventKind::hash);
+  const bool looks =
+      changes.wants(EventKind::created) || (wants_ends && state_.expired(state_.deadline_min));
   for (const Operation& operation : operations) {
     const bool overwrites = operation.code == OpCode::set || operation.code == OpCode::set_for ||
                             operation.code == OpCode::combine_bits;
@@ -86,7 +87,7 @@ base::Result<const codec::Operation*> Operations::failing_guard(
     }
     Live live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-    const std::uint64_t version = version_of(operation, present, live);
+    OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
     const bool holds =
         by_version ? version == static_cast<std::uint64_t>(operation.number) : !present;
     if (!holds) {
@@ -203,9 +204,16 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   return collections_.perform(operation, index_, out);
 }
 
-std::uint64_t Operations::version_of(const Operation& operation, bool present,
-                                     const Live& live) const {
-  return present ? std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace)) : 0;
+base::Result<std::uint64_t> Operations::version_of(const Operation& operation, bool present,
+                                                   const Live& live) {
+  if (!present) {
+    return 0;
+  }
+  const std::uint64_t written =
+      std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
+  const bool changes_with_time =
+      live.type == static_cast<std::uint8_t>(codec::DataType::hash) && has_attributes(live.value);
+  return changes_with_time ? collections_.version_of_hash(operation, written) : written;
 }
 
 // What one key tells about itself.
@@ -227,7 +235,8 @@ base::Status Operations::look_up(const Operation& operation, Writer& out) {
     out.integer(present ? deadline : -2);
   } else {
     OSTRAKA_ASSERT(operation.code == OpCode::key_version, "the fifth of five");
-    out.integer(static_cast<std::int64_t>(version_of(operation, present, live)));
+    OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
+    out.integer(static_cast<std::int64_t>(version));
   }
   return {};
 }

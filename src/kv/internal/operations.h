@@ -44,6 +44,10 @@ inline constexpr std::size_t kRandomStepsMax = 100;
   return bytes <= kValueBytesMax && state.pending.entry_bytes() + bytes <= kEntryBytesMax;
 }
 
+// Whether the conditions kExpireIf* hold for a key or a field; without a deadline `old_ms` is 0.
+[[nodiscard]] bool may_change_deadline(std::uint32_t flags, std::int64_t old_ms,
+                                       std::int64_t new_ms);
+
 struct CountLimits {
   std::size_t keys = kCountKeysMax;
   std::size_t bytes = std::numeric_limits<std::size_t>::max();  // of keys and values
@@ -135,8 +139,8 @@ class Operations {
   void flush_keyspace(const Operation& operation, Writer& out);
   void swap_keyspaces(const Operation& operation, Writer& out);
   // As WATCH and guards see it; 0: the key is absent.
-  [[nodiscard]] std::uint64_t version_of(const Operation& operation, bool present,
-                                         const Live& live) const;
+  [[nodiscard]] base::Result<std::uint64_t> version_of(const Operation& operation, bool present,
+                                                       const Live& live);
   // What a script did, command by command.
   [[nodiscard]] base::Status script_done(const Operation& operation, Writer& out);
   [[nodiscard]] base::Result<bool> move_value(const Operation& operation, Slot& from,

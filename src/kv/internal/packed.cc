@@ -7,7 +7,6 @@ namespace {
 
 constexpr std::size_t kElementsAt = 1;
 constexpr std::size_t kMembersAt = 2;
-constexpr std::size_t kHeaderBytes = 3;
 
 unsigned count_at(base::ByteView body, std::size_t at) {
   return static_cast<unsigned char>(body[at]);

@@ -31,6 +31,8 @@ struct Element {
 
 namespace packed {
 
+inline constexpr std::size_t kHeaderBytes = 3;
+
 // A collection without elements.
 void begin(std::string& body);
 // Errors: corruption, format_unknown.

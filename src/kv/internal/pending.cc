@@ -19,6 +19,7 @@ void Slot::reset() {
   key.clear();
   value.clear();
   deadline_ms = 0;
+  end_ms = 0;
   version = 0;
   type = 0;
   present = false;
@@ -26,7 +27,7 @@ void Slot::reset() {
   emitted = false;
   stored_known = false;
   stored_present = false;
-  stored_deadline_ms = 0;
+  stored_due_ms = 0;
   hash = 0;
   counted_bytes = 0;
   entry = 0;
@@ -73,12 +74,13 @@ Slot& Pending::add_behind(const Slot& leaving) {
   Slot& slot = add(leaving.key, leaving.hash);
   slot.value = leaving.value;
   slot.deadline_ms = leaving.deadline_ms;
+  slot.end_ms = leaving.end_ms;
   slot.version = leaving.version;
   slot.type = leaving.type;
   slot.present = leaving.present;
   slot.stored_known = leaving.stored_known;
   slot.stored_present = leaving.stored_present;
-  slot.stored_deadline_ms = leaving.stored_deadline_ms;
+  slot.stored_due_ms = leaving.stored_due_ms;
   return slot;
 }
 

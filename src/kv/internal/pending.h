@@ -18,6 +18,7 @@ struct Slot {
   std::string key;    // stored key
   std::string value;  // user value; meaningful while present
   std::int64_t deadline_ms = 0;
+  std::int64_t end_ms = 0;    // of its Lifetime, as it was read or last written
   std::uint64_t version = 0;  // log index of the last write
   std::uint8_t type = 0;      // codec::DataType
   bool present = false;       // a record exists; it may have expired
@@ -27,11 +28,11 @@ struct Slot {
   // does not know.
   bool stored_known = false;
   bool stored_present = false;
-  std::int64_t stored_deadline_ms = 0;  // 0 = the expiry index has nothing to be removed
-  std::uint64_t hash = 0;               // of the key
-  std::size_t counted_bytes = 0;        // in Pending::bytes()
-  std::uint64_t entry = 0;              // the last entry that changed it
-  std::size_t entry_bytes = 0;          // in Pending::entry_bytes()
+  std::int64_t stored_due_ms = 0;  // 0 = the expiry index has nothing to be removed
+  std::uint64_t hash = 0;          // of the key
+  std::size_t counted_bytes = 0;   // in Pending::bytes()
+  std::uint64_t entry = 0;         // the last entry that changed it
+  std::size_t entry_bytes = 0;     // in Pending::entry_bytes()
 
   void reset();
 };

@@ -19,13 +19,13 @@ void add(const ElementWalk& walk, std::vector<Drawn>& out) {
   out.push_back({.name = std::string(walk.key()), .value = std::string(walk.value())});
 }
 
-// Every choice of `count` members is equally likely.
-base::Status select_members(const Collection& collection, std::uint64_t count, base::Prng& prng,
-                            std::vector<Drawn>& out) {
-  std::uint64_t left = collection.size();
-  ElementWalk walk(collection, Part::members);
-  for (; walk.valid() && count > 0 && left > 0; walk.next(), --left) {
-    if (prng.below(left) < count) {
+// Every choice of `count` out of the `left` members is equally likely.
+base::Status select_members(LiveMembers& members, std::uint64_t left, std::uint64_t count,
+                            base::Prng& prng, std::vector<Drawn>& out) {
+  ElementWalk walk(members.stored(), Part::members);
+  for (; walk.valid() && count > 0 && left > 0; walk.next()) {
+    OSTRAKA_ASSIGN(const bool expired, members.has_expired(walk.key()));
+    if (!expired && prng.below(left--) < count) {
       add(walk, out);
       --count;
     }
@@ -33,13 +33,16 @@ base::Status select_members(const Collection& collection, std::uint64_t count, b
   return walk.status();
 }
 
-base::Status draw_one(const Collection& collection, base::Prng& prng, Drawn& drawn) {
+// Requires kNeighbours members.
+base::Status draw_one(LiveMembers& members, base::Prng& prng, Drawn& drawn) {
   std::vector<Drawn> neighbours;
-  const std::uint64_t size = std::min<std::uint64_t>(collection.size(), kNeighbours);
-  for (std::uint64_t place = prng.next(); neighbours.size() < size; place = 0) {
-    auto walk = ElementWalk::members_from(collection, place);
-    for (; walk.valid() && neighbours.size() < size; walk.next()) {
-      add(walk, neighbours);
+  for (std::uint64_t place = prng.next(); neighbours.size() < kNeighbours; place = 0) {
+    auto walk = ElementWalk::members_from(members.stored(), place);
+    for (; walk.valid() && neighbours.size() < kNeighbours; walk.next()) {
+      OSTRAKA_ASSIGN(const bool expired, members.has_expired(walk.key()));
+      if (!expired) {
+        add(walk, neighbours);
+      }
     }
     OSTRAKA_TRY(walk.status());
     if (place == 0) {
@@ -55,32 +58,42 @@ base::Status draw_one(const Collection& collection, base::Prng& prng, Drawn& dra
 
 }  // namespace
 
-base::Status draw_members(const Collection& collection, std::uint64_t count, bool repeats,
-                          std::uint64_t seed, std::vector<Drawn>& out) {
+base::Result<bool> draw_members(LiveMembers& members, std::uint64_t count, bool repeats,
+                                std::uint64_t seed, std::vector<Drawn>& out) {
   base::Prng prng(seed);
-  if (count == 0 || collection.size() == 0) {
-    return {};
+  OSTRAKA_ASSIGN(const std::uint64_t size, members.size());
+  count = repeats ? count : std::min(count, size);
+  if (count == 0 || size == 0) {
+    return true;
   }
-  if (repeats && collection.size() <= kListedMax) {
+  const std::uint64_t stored = members.stored().size();
+  const bool lists = repeats && size <= kListedMax;
+  // Expired fields are passed on the way to the others.
+  const std::uint64_t passed = (stored - size) / size * (lists ? size : count * kNeighbours);
+  if (count > kElementsMax || (repeats ? passed : std::min(passed, stored)) > kElementsMax) {
+    return false;
+  }
+  if (lists) {
     std::vector<Drawn> all;
-    OSTRAKA_TRY(select_members(collection, collection.size(), prng, all));
+    OSTRAKA_TRY(select_members(members, size, size, prng, all));
     for (std::uint64_t i = 0; i < count && !all.empty(); ++i) {
       out.push_back(all[prng.below(all.size())]);
     }
-    return {};
+    return true;
   }
-  if (!repeats && collection.size() / kWalkedShare <= count) {
-    return select_members(collection, count, prng, out);
+  if (!repeats && size / kWalkedShare <= count) {
+    OSTRAKA_TRY(select_members(members, size, count, prng, out));
+    return true;
   }
   std::set<std::string, std::less<>> names;
   while (out.size() < count) {
     Drawn drawn;
-    OSTRAKA_TRY(draw_one(collection, prng, drawn));
+    OSTRAKA_TRY(draw_one(members, prng, drawn));
     if (repeats || names.insert(drawn.name).second) {
       out.push_back(std::move(drawn));
     }
   }
-  return {};
+  return true;
 }
 
 }  // namespace ostraka::kv

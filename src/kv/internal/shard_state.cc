@@ -3,6 +3,7 @@
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
 #include "codec/directory.h"
+#include "kv/internal/lifetime.h"
 #include "kv/internal/meta_record.h"
 #include "kv/internal/stored.h"
 #include "versioned/record.h"
@@ -322,20 +323,20 @@ void ShardState::emit_pending() {
 
 // A blind write does not know the old deadline: its index entry stays behind, stale.
 void ShardState::emit(Slot& slot) {
-  const std::int64_t deadline = slot.present ? slot.deadline_ms : 0;
+  const std::int64_t due = slot.present ? lifetime_of(slot).due_ms : 0;
   if (slot.present) {
     record_.clear();
     versioned::append_record(record_,
                              {.type = slot.type,
                               .tombstone = false,
                               .version = {.high = slot.version, .low = 0},
-                              .deadline_ms = deadline},
+                              .deadline_ms = slot.deadline_ms},
                              slot.value);
     batch->put(port::Family::data, slot.key, record_);
     if (!planted(base::PlantedBug::kv_cache_keeps_old)) {
       cache.written(slot.key, slot.hash,
                     {.value = slot.value,
-                     .deadline_ms = deadline,
+                     .deadline_ms = slot.deadline_ms,
                      .version = slot.version,
                      .type = slot.type});
     }
@@ -345,20 +346,20 @@ void ShardState::emit(Slot& slot) {
       batch->remove(port::Family::data, slot.key);
     }
   }
-  const std::int64_t stored = slot.stored_known ? slot.stored_deadline_ms : 0;
+  const std::int64_t stored = slot.stored_known ? slot.stored_due_ms : 0;
   slot.emitted = true;
   slot.stored_known = true;
   slot.stored_present = slot.present;
-  slot.stored_deadline_ms = deadline;
-  if (stored == deadline) {
+  slot.stored_due_ms = due;
+  if (stored == due) {
     return;
   }
   if (stored != 0) {
     expiry_key(index_key_, shard, stored, slot.key);
     batch->remove(port::Family::expiry, index_key_);
   }
-  if (deadline != 0) {
-    expiry_key(index_key_, shard, deadline, slot.key);
+  if (due != 0) {
+    expiry_key(index_key_, shard, due, slot.key);
     batch->put(port::Family::expiry, index_key_, {});
   }
 }

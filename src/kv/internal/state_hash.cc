@@ -4,6 +4,7 @@
 #include "codec/configuration.h"
 #include "codec/directory.h"
 #include "kv/internal/collection.h"
+#include "kv/internal/lifetime.h"
 #include "kv/internal/stored.h"
 #include "versioned/record.h"
 
@@ -51,7 +52,7 @@ base::Status add_keys(ShardState& state, const port::FamilyRange& range, Chain& 
     OSTRAKA_ASSIGN(const versioned::StoredKey key, versioned::decode_key(it->key()));
     OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(it->value()));
     if (key.prefix.generation != state.keyspaces.generation(key.prefix.keyspace) ||
-        state.expired(record.header.deadline_ms)) {
+        state.expired(lifetime_of(record).end_ms)) {
       continue;
     }
     base::Writer writer(piece);

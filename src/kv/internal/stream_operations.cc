@@ -19,17 +19,8 @@ namespace {
 // What Redis keeps in one piece, and removes as a whole where the length matters nearly.
 constexpr std::uint64_t kEntriesPerPiece = 100;
 
-std::size_t count_items(base::ByteView list) {
-  codec::ListReader items(list);
-  std::size_t count = 0;
-  for (base::ByteView item; items.next(item);) {
-    ++count;
-  }
-  return count;
-}
-
 bool are_fields(base::ByteView list) {
-  return !list.empty() && codec::is_list(list) && count_items(list) % 2 == 0;
+  return !list.empty() && codec::is_list(list) && codec::count_items(list) % 2 == 0;
 }
 
 // The id that a new entry was given; none: it is made.
@@ -91,7 +82,7 @@ void EntryList::add(StreamId id, base::ByteView fields) {
   codec::ResultWriter out(encoded_);
   out.array(2);
   out.bytes(codec::text_of(id));
-  out.array(static_cast<std::uint32_t>(count_items(fields)));
+  out.array(codec::count_items(fields));
   codec::ListReader items(fields);
   for (base::ByteView item; items.next(item);) {
     out.bytes(item);

@@ -188,15 +188,20 @@ void Operations::set_deadline(Slot& slot, std::int64_t deadline_ms) {
   }
 }
 
+bool may_change_deadline(std::uint32_t flags, std::int64_t old_ms, std::int64_t new_ms) {
+  const auto has = [&](std::uint32_t flag) { return (flags & flag) != 0; };
+  if (old_ms == 0) {
+    return !has(codec::kExpireIfSome) && !has(codec::kExpireIfGreater);
+  }
+  return !has(codec::kExpireIfNone) && (!has(codec::kExpireIfGreater) || new_ms > old_ms) &&
+         (!has(codec::kExpireIfLess) || new_ms < old_ms);
+}
+
 base::Status Operations::expire_at(const Operation& operation, Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
-  const auto has = [&](std::uint32_t flag) { return (operation.flags & flag) != 0; };
-  const std::int64_t present = slot->deadline_ms;
   const bool stopped =
-      !keys_.is_live(*slot) || (has(codec::kExpireIfNone) && present != 0) ||
-      (has(codec::kExpireIfSome) && present == 0) ||
-      (has(codec::kExpireIfGreater) && (present == 0 || operation.deadline_ms <= present)) ||
-      (has(codec::kExpireIfLess) && present != 0 && operation.deadline_ms >= present);
+      !keys_.is_live(*slot) ||
+      !may_change_deadline(operation.flags, slot->deadline_ms, operation.deadline_ms);
   if (!stopped) {
     set_deadline(*slot, operation.deadline_ms);
   }
@@ -255,10 +260,12 @@ void Operations::swap_keyspaces(const Operation& operation, Writer& out) {
 
 base::Status Operations::remove_expired(const Operation& operation, Writer& out) {
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
-  const bool expired = slot->present && state_.expired(slot->deadline_ms);
+  const bool expired = slot->present && state_.expired(slot->end_ms);
   if (expired) {
     keys_.remove(*slot);
     ++state_.expired_keys;
+  } else if (operation.number > 0) {
+    OSTRAKA_TRY(collections_.remove_expired_fields(operation, index_));
   }
   out.integer(expired ? 1 : 0);
   return {};

@@ -18,7 +18,7 @@ bool is_small(codec::OpCode code) {
                                OpCode::type_of,     OpCode::encoding_of, OpCode::element_count,
                                OpCode::element_get, OpCode::list_index,  OpCode::sorted_rank,
                                OpCode::get_bit,     OpCode::count_bits,  OpCode::find_bit,
-                               OpCode::refuse,      OpCode::note};
+                               OpCode::refuse,      OpCode::note,        OpCode::field_deadlines};
   return std::ranges::find(kSmall, code) != std::end(kSmall);
 }
 

@@ -192,15 +192,19 @@ bool encode_element_scan(const EncodeContext& context, Arguments words, Plan& pl
     plan.render_as(render);
     return true;
   };
-  for (std::size_t i = 3; i < words.size(); i += 2) {
+  for (std::size_t i = 3; i < words.size(); ++i) {
+    if (type == DataType::hash && equals_ignoring_case(words[i], "novalues")) {
+      scan.flags &= ~codec::kElementValues;
+      continue;
+    }
     if (i + 1 == words.size()) {
       return refuse(Render::scan_syntax_error);
     }
     if (equals_ignoring_case(words[i], "match")) {
-      scan.key2 = words[i + 1];
+      scan.key2 = words[++i];
       scan.flags |= codec::kElementMatching;
     } else if (equals_ignoring_case(words[i], "count")) {
-      const auto count = codec::parse_resp_integer(words[i + 1]);
+      const auto count = codec::parse_resp_integer(words[++i]);
       if (!count || *count < 1) {
         return refuse(count ? Render::scan_syntax_error : Render::scan_not_integer);
       }

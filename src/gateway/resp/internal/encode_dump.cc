@@ -46,18 +46,21 @@ struct Read {
 constexpr Read kReads[] = {
     {DataType::string, OpCode::get, 0, 0},
     {DataType::list, OpCode::list_range, 0, -1},
-    {DataType::hash, OpCode::element_all, codec::flags_for(DataType::hash, kPairs), 0},
+    {DataType::hash, OpCode::element_all,
+     codec::flags_for(DataType::hash, kPairs | codec::kElementDeadlines), 0},
     {DataType::set, OpCode::element_all, codec::flags_for(DataType::set, codec::kElementNames), 0},
     {DataType::sorted_set, OpCode::sorted_range, kPairs, -1},
 };
 
 struct DumpedValue final : rdb::Visitor {
   void on_item(std::string item) override { items.push_back(std::move(item)); }
+  void on_deadline(std::int64_t ms) override { base::Writer(deadlines).i64(ms); }
   void on_entry(rdb::StreamEntry entry) override { entries.push_back(std::move(entry)); }
   void on_stream(rdb::StreamState rest) override { state = std::move(rest); }
 
   DataType type = DataType::string;
   std::vector<std::string> items;
+  std::string deadlines;  // of fields, as field_put takes them
   std::vector<rdb::StreamEntry> entries;
   rdb::StreamState state;
 };
@@ -153,6 +156,9 @@ std::string plan_value(const DumpedValue& value, Operation& put, std::string& li
     put.code = OpCode::list_push;
   } else if (value.type == DataType::sorted_set) {
     put.code = OpCode::sorted_put;
+  } else if (!value.deadlines.empty()) {
+    put.code = OpCode::field_put;
+    put.key2 = value.deadlines;
   } else {
     put.code = OpCode::element_put;
     put.flags = codec::flags_for(value.type);
@@ -168,6 +174,36 @@ void plan_past(const EncodeContext& context, base::ByteView key, bool replaces, 
     plan.add({.code = code, .keyspace = context.keyspace, .key = key});
   }
   plan.render_as(replaces ? Render::all_ok : Render::restored);
+}
+
+// Of a read of kReads that has not failed; an absent key leaves `payload` as it is. False: these
+// are not its results.
+bool dump_items(DataType type, const ResultValue& value, ResultReader& results,
+                std::optional<std::string>& payload) {
+  std::vector<base::ByteView> items;
+  std::vector<std::int64_t> deadlines;
+  if (value.kind == ValueKind::bytes) {
+    items.push_back(value.bytes);
+  }
+  ResultValue item;
+  for (std::int64_t i = 0; value.kind == ValueKind::array && i < value.integer; ++i) {
+    if (!results.take(item)) {
+      return false;
+    }
+    if (item.kind == ValueKind::bytes) {
+      items.push_back(item.bytes);
+    } else if (item.kind == ValueKind::integer && items.size() >= 2) {
+      deadlines.resize(items.size() / 2);
+      deadlines.back() = item.integer;
+    } else {
+      return false;
+    }
+  }
+  if (!items.empty()) {
+    payload =
+        type == DataType::hash ? rdb::write_hash(items, deadlines) : rdb::write_value(type, items);
+  }
+  return true;
 }
 
 }  // namespace
@@ -255,7 +291,6 @@ bool restore_has_joined_steps(Arguments words, bool in_transaction) {
 bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
   std::optional<std::string> payload;
   ResultValue value;
-  ResultValue item;
   for (const Read& read : kReads) {
     const auto more = results.next(value);
     if (!more.has_value() || !*more) {
@@ -269,19 +304,8 @@ bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
       }
       continue;
     }
-    std::vector<base::ByteView> items;
-    if (value.kind == ValueKind::bytes) {
-      items.push_back(value.bytes);
-    }
-    for (std::int64_t i = 0; value.kind == ValueKind::array && i < value.integer; ++i) {
-      const auto next = results.next(item);
-      if (!next.has_value() || !*next || item.kind != ValueKind::bytes) {
-        return false;
-      }
-      items.push_back(item.bytes);
-    }
-    if (!items.empty()) {
-      payload = rdb::write_value(read.type, items);
+    if (!dump_items(read.type, value, results, payload)) {
+      return false;
     }
   }
   const auto more = results.next(value);
@@ -299,7 +323,9 @@ bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
     return true;
   }
   if (payload) {
-    rdb::append_footer(*payload);
+    rdb::append_footer(*payload, rdb::has_deadlines(static_cast<std::uint8_t>(payload->front()))
+                                     ? rdb::kVersionWithDeadlines
+                                     : rdb::kVersion);
     reply.bulk(*payload);
   } else {
     reply.null();

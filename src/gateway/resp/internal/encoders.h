@@ -81,6 +81,16 @@ bool encode_set_combine(const EncodeContext& context, Arguments words, Plan& pla
 bool encode_set_store(const EncodeContext& context, Arguments words, Plan& plan);
 bool encode_sintercard(const EncodeContext& context, Arguments words, Plan& plan);
 
+// fields that expire
+bool encode_hgetdel(const EncodeContext& context, Arguments words, Plan& plan);
+bool encode_hgetex(const EncodeContext& context, Arguments words, Plan& plan);
+bool encode_hpersist(const EncodeContext& context, Arguments words, Plan& plan);
+bool encode_hsetex(const EncodeContext& context, Arguments words, Plan& plan);
+// HEXPIRE, HPEXPIRE, HEXPIREAT, HPEXPIREAT
+bool encode_hexpire(const EncodeContext& context, Arguments words, Plan& plan);
+// HTTL, HPTTL, HEXPIRETIME, HPEXPIRETIME
+bool encode_httl(const EncodeContext& context, Arguments words, Plan& plan);
+
 // sorted sets
 bool encode_zadd(const EncodeContext& context, Arguments words, Plan& plan);  // and ZINCRBY
 bool encode_zrange(const EncodeContext& context, Arguments words, Plan& plan);

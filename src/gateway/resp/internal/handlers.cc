@@ -253,6 +253,21 @@ constexpr void add_hashes(Table& table) {
   table.encode(CommandId::hvals, encode_element_all);
 }
 
+constexpr void add_field_expiry(Table& table) {
+  table.encode(CommandId::hexpire, encode_hexpire);
+  table.encode(CommandId::hexpireat, encode_hexpire);
+  table.encode(CommandId::hexpiretime, encode_httl);
+  table.encode(CommandId::hgetdel, encode_hgetdel);
+  table.encode(CommandId::hgetex, encode_hgetex);
+  table.encode(CommandId::hpersist, encode_hpersist);
+  table.encode(CommandId::hpexpire, encode_hexpire);
+  table.encode(CommandId::hpexpireat, encode_hexpire);
+  table.encode(CommandId::hpexpiretime, encode_httl);
+  table.encode(CommandId::hpttl, encode_httl);
+  table.encode(CommandId::hsetex, encode_hsetex);
+  table.encode(CommandId::httl, encode_httl);
+}
+
 constexpr void add_sets(Table& table) {
   table.encode(CommandId::sadd, encode_sadd);
   table.encode(CommandId::scard, encode_element_count);
@@ -446,6 +461,7 @@ constexpr Handlers make_handlers() {
   add_dumps(table);
   add_lists(table);
   add_hashes(table);
+  add_field_expiry(table);
   add_sets(table);
   add_cluster(table);
   add_pubsub(table);

@@ -167,7 +167,7 @@ void add_field_write(model::KeyspaceId keyspace, base::ByteView key, base::ByteV
   codec::append_item(pair, value);
   call.add({.code = codec::OpCode::element_put,
             .keyspace = keyspace,
-            .flags = codec::flags_for(codec::DataType::hash),
+            .flags = codec::flags_for(codec::DataType::hash, codec::kElementDeadlines),
             .number2 = codec::because(codec::Reason::hincrbyfloat),
             .key = key,
             .value = pair});

@@ -1,0 +1,181 @@
+// Operations on the deadlines of the fields of a hash.
+#include "base/hash.h"
+#include "codec/field_expiry.h"
+#include "kv/internal/collection_operations.h"
+#include "kv/internal/operations.h"
+#include "kv/internal/stored.h"
+
+#include <algorithm>
+
+namespace ostraka::kv {
+namespace {
+
+// What the operation gives to its fields; 0: none. So 1 stands for all times up to it.
+std::int64_t deadline_given(const codec::Operation& operation, const ShardState& state) {
+  constexpr std::int64_t kMax = codec::kFieldDeadlineMax;
+  if ((operation.flags & codec::kFieldTimed) == 0) {
+    return 0;
+  }
+  const bool from_now = (operation.flags & codec::kFieldFromNow) != 0;
+  const std::int64_t from = from_now ? std::min(state.applied.log_time.as_milliseconds(), kMax) : 0;
+  return std::clamp<std::int64_t>(from + std::clamp(operation.deadline_ms, -kMax, kMax), 1, kMax);
+}
+
+// What field_expire does with a field that is there.
+std::int64_t verdict_on_field(const codec::Operation& operation, std::int64_t old_ms,
+                              std::int64_t new_ms, const ShardState& state) {
+  if (new_ms == 0) {
+    return old_ms == 0 ? codec::kFieldHasNoDeadline : codec::kFieldIsChanged;
+  }
+  if (!may_change_deadline(operation.flags, old_ms, new_ms)) {
+    return codec::kFieldIsUnchanged;
+  }
+  return state.expired(new_ms) ? codec::kFieldIsRemoved : codec::kFieldIsChanged;
+}
+
+// Whether the values of the fields with these names are few enough bytes for an answer.
+base::Result<bool> fit_an_answer(LiveMembers& hash, base::ByteView list) {
+  std::size_t bytes = 0;
+  codec::ListReader names(list);
+  for (base::ByteView name; bytes <= kAnswerBytesMax && names.next(name);) {
+    OSTRAKA_ASSIGN(const auto value, hash.find(name));
+    bytes += value.has_value() ? value->size() : 0;
+  }
+  return bytes <= kAnswerBytesMax;
+}
+
+// The conditions of field_put.
+base::Result<bool> may_put_fields(LiveMembers& hash, const codec::Operation& operation) {
+  const std::uint32_t conditions = operation.flags & (codec::kSetIfAbsent | codec::kSetIfPresent);
+  codec::ListReader items(operation.value);
+  for (base::ByteView name, value; conditions != 0 && items.next(name) && items.next(value);) {
+    OSTRAKA_ASSIGN(const auto old, hash.find(name));
+    if ((conditions & (old.has_value() ? codec::kSetIfAbsent : codec::kSetIfPresent)) != 0) {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+base::Status CollectionOperations::field_deadlines(const Operation& operation, Writer& out) {
+  LiveMembers hash(keys_, codec::DataType::hash);
+  OSTRAKA_ASSIGN(const auto found, hash.open(operation.keyspace, operation.key));
+  if (refuses_names(operation, 1, out) || !accepts(found, out)) {
+    return {};
+  }
+  const std::int64_t unit = (operation.flags & codec::kFieldSeconds) != 0 ? 1000 : 1;
+  const std::int64_t from = (operation.flags & codec::kFieldFromNow) != 0
+                                ? keys_.state().log_time_of_read().as_milliseconds()
+                                : 0;
+  out.array(codec::count_items(operation.value));
+  codec::ListReader names(operation.value);
+  for (base::ByteView name; names.next(name);) {
+    OSTRAKA_ASSIGN(const std::int64_t deadline, hash.deadline_of(name));
+    if (found == Collection::Found::absent || keys_.state().expired(deadline)) {
+      out.integer(codec::kFieldIsAbsent);
+    } else if (deadline != 0) {
+      out.integer((deadline - from + unit - 1) / unit);
+    } else {
+      OSTRAKA_ASSIGN(const auto value, hash.find(name));
+      out.integer(value.has_value() ? codec::kFieldHasNoDeadline : codec::kFieldIsAbsent);
+    }
+  }
+  return {};
+}
+
+base::Status CollectionOperations::field_expire(const Operation& operation, Writer& out) {
+  LiveMembers hash(keys_, codec::DataType::hash);
+  OSTRAKA_ASSIGN(const auto found, hash.edit(operation.keyspace, operation.key));
+  if (refuses_names(operation, 1, out) || !accepts(found, out)) {
+    return {};
+  }
+  const bool tells_values = (operation.flags & codec::kFieldValues) != 0;
+  if (tells_values) {  // first, since what fails has no effect
+    OSTRAKA_ASSIGN(const bool fit, fit_an_answer(hash, operation.value));
+    if (!fit) {
+      out.failure(codec::Failure::too_many_elements);
+      return {};
+    }
+  }
+  const std::int64_t deadline = deadline_given(operation, keys_.state());
+  out.array(codec::count_items(operation.value));
+  codec::ListReader names(operation.value);
+  for (base::ByteView name; names.next(name);) {
+    OSTRAKA_ASSIGN(const std::int64_t old, hash.deadline_of(name));
+    OSTRAKA_ASSIGN(const auto value, hash.find(name));
+    if (!value.has_value()) {
+      tells_values ? out.nil() : out.integer(codec::kFieldIsAbsent);
+      continue;
+    }
+    const std::int64_t verdict = verdict_on_field(operation, old, deadline, keys_.state());
+    tells_values ? out.bytes(*value) : out.integer(verdict);
+    if (verdict == codec::kFieldIsChanged || verdict == codec::kFieldIsRemoved) {
+      OSTRAKA_TRY(hash.set_deadline(name, old, deadline));
+    }
+  }
+  return hash.commit(index_);
+}
+
+base::Status CollectionOperations::field_put(const Operation& operation, Writer& out) {
+  constexpr std::size_t kDeadlineBytes = 8;
+  const bool each_its_own = !operation.key2.empty();
+  if (each_its_own &&
+      operation.key2.size() != codec::count_items(operation.value) / 2 * kDeadlineBytes) {
+    out.failure(codec::Failure::bad_arguments);
+    return {};
+  }
+  LiveMembers hash(keys_, codec::DataType::hash);
+  OSTRAKA_ASSIGN(const auto found, hash.edit(operation.keyspace, operation.key));
+  if (refuses_names(operation, 2, out) || !accepts(found, out)) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const bool may, may_put_fields(hash, operation));
+  const bool keeps = (operation.flags & codec::kSetKeepDeadline) != 0;
+  std::int64_t deadline = deadline_given(operation, keys_.state());
+  base::Reader deadlines(operation.key2);
+  codec::ListReader items(operation.value);
+  for (base::ByteView name, value; may && items.next(name) && items.next(value);) {
+    if (each_its_own) {
+      deadline = std::clamp<std::int64_t>(deadlines.i64(), 0, codec::kFieldDeadlineMax);
+    }
+    using Deadline = LiveMembers::Deadline;
+    OSTRAKA_TRY(hash.put(name, value, keeps && deadline == 0 ? Deadline::kept : Deadline::dropped));
+    if (deadline != 0) {
+      OSTRAKA_TRY(hash.set_deadline(name, 0, deadline));
+    }
+  }
+  out.integer(may ? 1 : 0);
+  return hash.commit(index_);
+}
+
+base::Status CollectionOperations::remove_expired_fields(const Operation& operation,
+                                                         model::LogIndex index) {
+  LiveMembers hash(keys_, codec::DataType::hash);
+  OSTRAKA_TRY(hash.edit(operation.keyspace, operation.key));
+  OSTRAKA_TRY(
+      hash.remove_expired(std::min(static_cast<std::uint64_t>(operation.number), kElementsMax)));
+  return hash.commit(index);
+}
+
+// Between two writes fields only go, so their number tells the states apart.
+base::Result<std::uint64_t> CollectionOperations::version_of_hash(const Operation& operation,
+                                                                  std::uint64_t written) {
+  constexpr std::uint64_t kAboveAllIndices = std::uint64_t{1} << 62;
+  LiveMembers hash(keys_, codec::DataType::hash);
+  OSTRAKA_TRY(hash.open(operation.keyspace, operation.key));
+  if (!hash.has_deadlines()) {
+    return written;
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t size, hash.size());
+  if (size == hash.stored().size()) {
+    return written;
+  }
+  std::string both;
+  append_u64(both, written);
+  append_u64(both, size);
+  return kAboveAllIndices + base::hash64(both) % kAboveAllIndices;
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+"""Runs random commands on hashes whose fields expire against Ostraka and Redis, and compares their
+replies and the events that they tell.
+
+Usage: field_differential.py --server PROGRAM [--seed N] [--count N]
+
+Needs a redis-server of 7.4 or later on the PATH; with 8.0 or later HGETEX, HSETEX and HGETDEL are
+compared too. Exit code: 0 no difference, 1 one was found, 77 skipped.
+"""
+
+import argparse
+import random
+import re
+import sys
+
+from differential import start_ours, start_redis
+from event_differential import Listener
+from resp_client import Connection
+
+FAR = 4102444800  # 2100
+STEPS = 200
+# Seconds between any two times from now: neither clock decides which is the later one.
+APART = 1000
+KEYS = ("a", "b", "c")
+TELLING = {"HTTL": 1, "HPTTL": 1000, "HEXPIRETIME": 1, "HPEXPIRETIME": 1000}  # units in a second
+SETTING = {"EX": "HEXPIRE", "PX": "HPEXPIRE", "EXAT": "HEXPIREAT", "PXAT": "HPEXPIREAT"}
+WRONG = ("x", "-1", "", "1.5", "9223372036854775807", "70368744177664")
+
+
+def start_newer_redis(*flags):
+    """The server and its version; no server, and it says why, unless its fields can expire."""
+    server, version = start_redis(*flags), ()
+    if server is not None:
+        info = Connection(server.endpoint).ask("INFO", "server").content
+        version = tuple(map(int, re.search(rb"redis_version:(\d+)\.(\d+)", info).groups()))
+        if version >= (7, 4):
+            return server, version
+        server.stop()
+    print("skipped: fields expire from Redis 7.4 on, and here is",
+          ".".join(map(str, version)) or "none")
+    return None, version
+
+
+class Commands:
+    def __init__(self, seed, version):
+        self.random = random.Random(seed)
+        self.version = version
+        self.size = self.random.choice((4, 400))
+        self.seconds = self.random.sample(range(APART, 1000 * APART, APART), STEPS)
+
+    def names(self):
+        count = self.random.choice((1, 2, self.size // 2))
+        return ["f%d" % i for i in self.random.sample(range(self.size), count)]
+
+    def time(self):
+        way = self.random.choice(list(SETTING))
+        seconds = FAR + self.random.randrange(3) if way.endswith("AT") else self.seconds.pop()
+        number = seconds * 1000 + self.random.randrange(2) if way[0] == "P" else seconds
+        return way, 0 if self.random.random() < 0.15 else number
+
+    def draw(self):
+        choice = self.random.choice
+        key, names, (way, time) = choice(KEYS), self.names(), self.time()
+        fields = ["FIELDS", len(names), *names]
+        pairs = [word for name in names for word in (name, self.random.randrange(9))]
+        timed = [[SETTING[way], key, time, *condition, *fields]
+                 for condition in ([], [choice(("NX", "xx"))], [choice(("GT", "lt"))])]
+        timed += [[choice(list(TELLING)), key, *fields]] * 2 + [["HPERSIST", key, *fields]]
+        if self.version >= (8, 0):
+            # Of a hash that is made and gone in one command only Redis tells that it is new.
+            timed += [["HGETDEL", key, *fields],
+                      ["HGETEX", key, *choice(([], ["PERSIST"], [way, time])), *fields],
+                      ["HSETEX", key, *choice(([], ["FNX"], ["FXX"]) if time else (["FXX"],)),
+                       *choice(([], ["KEEPTTL"], [way, time])), *fields[:2], *pairs]]
+        if self.random.random() < 0.5:
+            return self.perhaps_wrong(choice(timed))
+        return choice([["HSET", key, *pairs]] * 4 + [
+            ["HDEL", key, *names], ["HSETNX", key, *pairs[:2]], ["HINCRBY", key, names[0], 2],
+            ["HINCRBYFLOAT", key, names[0], "0.5"], ["HMGET", key, *names],
+            [choice(("HLEN", "HGETALL", "HKEYS", "TYPE", "TTL", "DEL")), key], ["DBSIZE"],
+            choice((["RENAME", key, choice(KEYS)], ["COPY", key, choice(KEYS), "REPLACE"],
+                    ["SET", "c", "text"]))])
+
+    def perhaps_wrong(self, words):
+        """Later versions take the words in any order, and call mistakes otherwise."""
+        if self.version < (8, 4) and self.random.random() < 0.15:
+            at = self.random.randrange(2, words.index("FIELDS") + 2)
+            words[at:at + 1] = self.random.choice(([], [self.random.choice(WRONG)]))
+        return words
+
+
+def are_alike(name, ours, redis):
+    if ours.kind != "*" or redis.kind != "*" or len(ours.content) != len(redis.content):
+        return ours.raw == redis.raw
+    one, other = ([item.content for item in reply.content] for reply in (ours, redis))
+    if name in TELLING:
+        unit = TELLING[name]
+        return all(abs(a - b) < APART * unit / 2 if 0 < b < FAR * unit else a == b
+                   for a, b in zip(one, other))
+    if name == "HGETALL":
+        return sorted(zip(one[::2], one[1::2])) == sorted(zip(other[::2], other[1::2]))
+    return sorted(one) == sorted(other) if name == "HKEYS" else one == other
+
+
+class Both:
+    def __init__(self, endpoints):
+        self.servers = [Connection(endpoint) for endpoint in endpoints]
+        self.listeners = [Listener(endpoint) for endpoint in endpoints]
+
+    def compare(self, words):
+        replies = [server.ask(*words) for server in self.servers]
+        assert are_alike(words[0], *replies), (words, replies)
+        self.compare_events(words)
+
+    def compare_events(self, what):
+        ours, redis = (listener.events() for listener in self.listeners)
+        assert ours == redis, (what, ours, redis)
+
+    def let_expire(self, key, name):
+        """Until both have told that the field is gone."""
+        for server, listener in zip(self.servers, self.listeners):
+            if server.ask("HPEXPIRE", key, 1, "FIELDS", 1, name).raw == b"*1\r\n:1\r\n":
+                while server.ask("HEXISTS", key, name).content == 1:
+                    pass
+                told = [listener.connection.read().content[2].content for _ in range(2)]
+                assert told == [b"__keyevent@0__:hexpire", b"__keyevent@0__:hexpired"], told
+        self.compare_events(("expiry", key, name))
+
+    def exchange(self, key):
+        """Each goes on with the value that the other one had."""
+        payloads = [server.ask("DUMP", key).content for server in self.servers]
+        for server, payload in zip(self.servers, reversed(payloads)):
+            if any(payloads):
+                reply = server.ask("RESTORE", key + ":new", 0, payload)
+                assert reply.raw == b"+OK\r\n", (reply, payload)
+                server.ask("RENAME", key + ":new", key)
+        self.compare_events(("exchange", key))
+
+    def run(self, commands):
+        self.compare(["FLUSHALL"])
+        for step in range(1, STEPS + 1):
+            self.compare(commands.draw())
+            if step % 40 == 0:
+                self.let_expire(commands.random.choice(KEYS), commands.names()[0])
+                self.exchange(commands.random.choice(KEYS))
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
+    parser.add_argument("--server", metavar="PROGRAM", required=True)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--count", type=int, default=20)
+    arguments = parser.parse_args()
+    redis, version = start_newer_redis()
+    if redis is None:
+        return 77
+    started = [redis]
+    try:
+        started.insert(0, start_ours(arguments.server))
+        both = Both([server.endpoint for server in started])
+        for seed in range(arguments.seed, arguments.seed + arguments.count):
+            both.run(Commands(seed, version))
+    except AssertionError as difference:
+        print("--seed %d differs, ours first: %s" % (seed, difference))
+        return 1
+    finally:
+        for server in started:
+            server.stop()
+    print("%d commands as in Redis %d.%d" % (arguments.count * STEPS, *version))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
