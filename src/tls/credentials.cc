@@ -101,7 +101,8 @@ base::Status use_authorities(SSL_CTX& context, const NamedFile& file) {
   STACK_OF(X509_OBJECT)* const all = X509_STORE_get0_objects(store);
   for (int i = 0; i < sk_X509_OBJECT_num(all); ++i) {
     if (X509_OBJECT_get_type(sk_X509_OBJECT_value(all, i)) == X509_LU_CRL) {
-      X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK);
+      // Of the whole chain: an authority in between may be revoked, too.
+      X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
     }
   }
   return {};

@@ -19,8 +19,10 @@ def expect_refusal(node, port, caller, reason):
         expect_line(node, start, reason)
 
 
-def append(path, text):
-    path.write_text(path.read_text() + text)
+def revoke(node, authority, certificate):
+    without_list = authority.cert.read_text().partition("-----BEGIN X509 CRL")[0]
+    authority.cert.write_text(without_list + authority.revoke(certificate))
+    read_files_again(node)
 
 
 def check_certificates(node, port, authority):
@@ -38,8 +40,10 @@ def check_chain(node, port, authority):
     between = Authority(authority.folder, "between", above=authority)
     leaf = between.issue("leaf")
     expect_refusal(node, port, Caller(leaf), "unable to get local issuer certificate")
-    append(leaf.cert, between.cert.read_text())
+    leaf.cert.write_text(leaf.cert.read_text() + between.cert.read_text())
     assert Caller(leaf).is_served(port)
+    revoke(node, authority, between)
+    assert not Caller(leaf).is_served(port), "its authority is revoked"
 
 
 def check_revoked(node, port, authority):
@@ -52,8 +56,7 @@ def check_revoked(node, port, authority):
     with caller.connect(port, ticket) as second:
         assert writes(second) and second.session_reused
         ticket = second.session
-    append(authority.cert, authority.revoke(stolen))
-    read_files_again(node)
+    revoke(node, authority, stolen)
     expect_refusal(node, port, caller, "certificate revoked")
     assert not caller.is_served(port, ticket)
     assert Caller(authority.issue("honest")).is_served(port)
