@@ -26,6 +26,7 @@ set(scenario_names
     e9_slow_links
     elements
     elements_shards
+    elements_snapshot
     fsync_failures
     groups
     lossy
