@@ -17,8 +17,8 @@ namespace ostraka::rdb {
 inline constexpr std::uint16_t kVersion = 10;
 // But for payloads of hashes whose fields expire: as Redis 7.4 does.
 inline constexpr std::uint16_t kVersionWithDeadlines = 12;
-// What is read: as Redis 7.4 and 8.0 do. Unknown forms of a value are refused where they stand.
-inline constexpr std::uint16_t kVersionNewest = 12;
+// What is read: as Redis does up to 8.8. Unknown forms of a value are refused where they stand.
+inline constexpr std::uint16_t kVersionNewest = 14;
 
 void append_length(std::uint64_t length, std::string& out);
 void append_string(base::ByteView text, std::string& out);

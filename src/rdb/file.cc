@@ -66,7 +66,7 @@ base::Status FileReader::begin() {
                    version > kVersionNewest)) {
     return std::unexpected(
         error(base::ErrorCode::format_unknown,
-              "the version '" + std::string(digits) + "' of the format is not known: 5 to 12 are"));
+              "the version '" + std::string(digits) + "' of the format is not known: 5 to 14 are"));
   }
   return {};
 }
