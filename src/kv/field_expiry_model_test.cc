@@ -283,7 +283,7 @@ class FieldTrial {
     walk.number2 = prng_.between(1000, 2000);
     EXPECT_EQ(strings(replica, walk), all);
     walk.code = OpCode::element_random;
-    walk.number = 2;
+    walk.number = 2;  // in a large hash by walks that begin anywhere
     const auto drawn = strings(replica, walk);
     EXPECT_EQ(drawn.size(), std::min<std::size_t>(all.size(), 2));
     EXPECT_TRUE(std::ranges::includes(all, drawn));

@@ -117,14 +117,16 @@ class Both:
         assert ours == redis, (what, ours, redis)
 
     def let_expire(self, key, name):
-        """Until both have told that the field is gone."""
-        for server, listener in zip(self.servers, self.listeners):
+        """Until both have told that the field is gone; some versions say `del` before that."""
+        told = [[], []]
+        for server, listener, events in zip(self.servers, self.listeners, told):
             if server.ask("HPEXPIRE", key, 1, "FIELDS", 1, name).raw == b"*1\r\n:1\r\n":
                 while server.ask("HEXISTS", key, name).content == 1:
                     pass
-                told = [listener.connection.read().content[2].content for _ in range(2)]
-                assert told == [b"__keyevent@0__:hexpire", b"__keyevent@0__:hexpired"], told
-        self.compare_events(("expiry", key, name))
+                while b"__keyevent@0__:hexpired" not in events:
+                    events.append(listener.connection.read().content[2].content)
+            events += [channel for channel, _ in listener.events()]
+        assert told[0] == sorted(told[1], key=lambda event: event.endswith(b"del")), (key, told)
 
     def exchange(self, key):
         """Each goes on with the value that the other one had."""

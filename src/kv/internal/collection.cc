@@ -15,6 +15,8 @@ constexpr std::size_t kPlaceBytes = 8;
 
 bool is_counted(Part part) { return part == Part::members || part == Part::items; }
 
+bool is_placed(Part part) { return part == Part::members || part == Part::beside; }
+
 // Zero says "from the beginning" where a place is asked for.
 std::uint64_t place_of(base::ByteView name) {
   return std::max<std::uint64_t>(base::hash64(name), 1);
@@ -182,7 +184,7 @@ void Collection::set_attributes(base::ByteView attributes) {
 void Collection::make_row(Part part, base::ByteView key) {
   row_.assign(rows_);
   row_.push_back(static_cast<char>(part));
-  if (part == Part::members) {
+  if (is_placed(part)) {
     append_place(row_, place_of(key));
   }
   row_.append(key);
@@ -302,7 +304,7 @@ ElementWalk::ElementWalk(const Collection& collection, Part part, Direction dire
   }
   std::string first = collection.rows_;
   first.push_back(static_cast<char>(part));
-  skipped_ = first.size() + (part == Part::members ? kPlaceBytes : 0);
+  skipped_ = first.size() + (is_placed(part) ? kPlaceBytes : 0);
   std::string last = first;
   first.append(lower);
   last.append(upper);
@@ -310,12 +312,13 @@ ElementWalk::ElementWalk(const Collection& collection, Part part, Direction dire
                   upper.empty() ? behind(collection.rows_, part) : std::move(last), direction);
 }
 
-ElementWalk ElementWalk::members_from(const Collection& collection, std::uint64_t place) {
+ElementWalk ElementWalk::members_from(const Collection& collection, std::uint64_t place,
+                                      Part part) {
   std::string from;
   if (collection.spread_) {
     append_place(from, place);
   }
-  return {collection, Part::members, Direction::forward, from};
+  return {collection, part, Direction::forward, from};
 }
 
 bool ElementWalk::valid() const {

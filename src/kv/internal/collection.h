@@ -38,6 +38,7 @@ enum class Part : std::uint8_t {
   order = 3,    // the same, not counted: another order of the members
   counts = 4,   // not counted: how many elements lie between some of them, for ranks
   others = 5,   // not counted: what else a type keeps
+  beside = 6,   // not counted: more about some members, by their names and in their order
 };
 
 // The record of a spread collection.
@@ -146,7 +147,8 @@ class ElementWalk {
   ElementWalk(const Collection& collection, Part part, Direction direction = Direction::forward,
               base::ByteView lower = {}, base::ByteView upper = {});
   // Members from a place on; of a packed collection all of them.
-  [[nodiscard]] static ElementWalk members_from(const Collection& collection, std::uint64_t place);
+  [[nodiscard]] static ElementWalk members_from(const Collection& collection, std::uint64_t place,
+                                                Part part = Part::members);
 
   [[nodiscard]] bool valid() const;
   void next();

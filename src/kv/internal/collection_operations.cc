@@ -271,22 +271,18 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
   items_.clear();
   Writer items(items_);
   std::uint32_t count = 0;
-  const bool tells_deadlines =
-      collection.has_deadlines() && has(operation, codec::kElementDeadlines);
-  ElementWalk walk(collection.stored(), Part::members);
+  const bool tells_deadlines = has(operation, codec::kElementDeadlines);
+  MemberWalk walk(
+      collection, 0,
+      tells_deadlines ? MemberWalk::Deadlines::to_tell : MemberWalk::Deadlines::to_hide);
   for (; walk.valid() && items_.size() <= kAnswerBytesMax; walk.next()) {
-    const base::ByteView name = walk.key();
-    std::int64_t deadline = 0;
-    if (tells_deadlines || collection.hides_some()) {
-      OSTRAKA_ASSIGN(deadline, collection.deadline_of(name));
-    }
-    if (keys_.state().expired(deadline)) {
+    if (walk.has_expired()) {
       continue;
     }
-    write_element(operation, name, walk.value(), items);
+    write_element(operation, walk.key(), walk.value(), items);
     count += items_per_element(operation);
-    if (tells_deadlines && deadline != 0) {
-      items.integer(deadline);
+    if (tells_deadlines && walk.deadline_ms() != 0) {
+      items.integer(walk.deadline_ms());
       ++count;
     }
   }
@@ -313,8 +309,7 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
   std::uint64_t next = 0;
   if (found == Found::present) {
     const std::int64_t examined_max = std::clamp<std::int64_t>(operation.number2, 1, kScannedMax);
-    auto walk = ElementWalk::members_from(collection.stored(),
-                                          static_cast<std::uint64_t>(operation.number));
+    MemberWalk walk(collection, static_cast<std::uint64_t>(operation.number));
     std::uint64_t last = 0;
     for (std::int64_t i = 0; walk.valid(); ++i, walk.next()) {
       const bool is_full = i >= examined_max || items_.size() > kScanBytesMax;
@@ -323,9 +318,8 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
         break;
       }
       last = walk.place();
-      OSTRAKA_ASSIGN(const bool expired, collection.has_expired(walk.key()));
-      if (!expired && (!has(operation, codec::kElementMatching) ||
-                       base::glob_matches(operation.key2, walk.key()))) {
+      if (!walk.has_expired() && (!has(operation, codec::kElementMatching) ||
+                                  base::glob_matches(operation.key2, walk.key()))) {
         write_element(operation, walk.key(), walk.value(), items);
         count += items_per_element(operation);
       }

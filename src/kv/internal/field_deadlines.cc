@@ -50,8 +50,12 @@ base::Result<std::int64_t> leading_deadline(base::ByteView bytes) {
 }  // namespace
 
 base::Result<std::int64_t> FieldDeadlines::find(base::ByteView name) {
-  OSTRAKA_ASSIGN(const auto value, hash_.find(Part::others, name));
+  OSTRAKA_ASSIGN(const auto value, hash_.find(Part::beside, name));
   return value.has_value() ? leading_deadline(*value) : 0;
+}
+
+base::Result<std::int64_t> FieldDeadlines::at(const ElementWalk& beside) {
+  return leading_deadline(beside.value());
 }
 
 // Whole spans of each width, from where the wider ones ended. No walk begins in front of the first
@@ -102,14 +106,14 @@ base::Result<std::int64_t> FieldDeadlines::outermost(ElementWalk::Direction dire
 base::Status FieldDeadlines::change(base::ByteView name, std::int64_t old_ms, std::int64_t new_ms) {
   if (old_ms != 0) {
     OSTRAKA_TRY(hash_.remove(Part::order, time_key(old_ms, name)));
-    OSTRAKA_TRY(hash_.remove(Part::others, name));
+    OSTRAKA_TRY(hash_.remove(Part::beside, name));
     note_count(old_ms, -1);
     --summary_.count;
   }
   if (new_ms != 0) {
     const std::string key = time_key(new_ms, name);
     OSTRAKA_TRY(hash_.put(Part::order, key, {}));
-    OSTRAKA_TRY(hash_.put(Part::others, name, base::ByteView(key).substr(0, kTimeBytes)));
+    OSTRAKA_TRY(hash_.put(Part::beside, name, base::ByteView(key).substr(0, kTimeBytes)));
     note_count(new_ms, 1);
     if (summary_.count == 0) {
       summary_ = {.first_ms = new_ms, .last_ms = new_ms};

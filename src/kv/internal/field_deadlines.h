@@ -26,6 +26,8 @@ class FieldDeadlines {
       : hash_(hash), summary_(summary), has_counts_(hash.is_spread()) {}
 
   [[nodiscard]] base::Result<std::int64_t> find(base::ByteView name);
+  // The one on which a walk over Part::beside stands.
+  [[nodiscard]] static base::Result<std::int64_t> at(const ElementWalk& beside);
   // These two not between a change and finish(). How many are not later than `ms`; the first one
   // that is.
   [[nodiscard]] base::Result<std::uint64_t> count_until(std::int64_t ms) const;

@@ -79,4 +79,33 @@ base::Status LiveMembers::finish_deadlines() {
   return deadlines_->finish();
 }
 
+MemberWalk::MemberWalk(const LiveMembers& members, std::uint64_t place, Deadlines use)
+    : ElementWalk(members_from(members.stored_, place)), state_(members.state_) {
+  if (use == Deadlines::to_tell ? members.has_deadlines() : members.hides_some_) {
+    beside_.emplace(members_from(members.stored_, place, Part::beside));
+    take_deadline();
+  }
+}
+
+void MemberWalk::take_deadline() {
+  deadline_ms_ = 0;
+  if (!valid() || !beside_->valid() || beside_->key() != key()) {
+    return;
+  }
+  if (const auto deadline = FieldDeadlines::at(*beside_); deadline.has_value()) {
+    deadline_ms_ = *deadline;
+  } else {
+    damage_ = std::unexpected(deadline.error());
+  }
+  beside_->next();
+}
+
+base::Status MemberWalk::status() const {
+  if (beside_.has_value()) {
+    OSTRAKA_TRY(damage_);
+    OSTRAKA_TRY(beside_->status());
+  }
+  return ElementWalk::status();
+}
+
 }  // namespace ostraka::kv

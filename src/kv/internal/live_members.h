@@ -43,11 +43,9 @@ class LiveMembers {
     return {};
   }
 
-  // With the expired ones: who walks it asks has_expired() of each.
+  // With the expired ones.
   [[nodiscard]] const Collection& stored() const { return stored_; }
   [[nodiscard]] bool has_deadlines() const { return deadlines_.has_value(); }
-  // Whether a deadline has passed, if only by the clock of a read.
-  [[nodiscard]] bool hides_some() const { return hides_some_; }
   // Not behind a change.
   [[nodiscard]] base::Result<std::uint64_t> size() const {
     return hides_some_ ? count_live() : stored_.size();
@@ -91,6 +89,8 @@ class LiveMembers {
   [[nodiscard]] base::Status remove_expired(std::uint64_t count);
 
  private:
+  friend class MemberWalk;
+
   void look_for_deadlines(base::Result<Found>& found) {
     if (stored_.had_attributes() && stored_.type() == codec::DataType::hash) {
       load_deadlines(found);
@@ -111,8 +111,41 @@ class LiveMembers {
   ShardState& state_;
   Collection stored_;
   std::optional<FieldDeadlines> deadlines_;
-  bool hides_some_ = false;
+  bool hides_some_ = false;  // a deadline has passed, if only by the clock of a read
   std::uint64_t given_ = 0;  // deadlines, to fields that had none
+};
+
+// Members from a place on, expired ones too: whoever examines them counts them, so that work is
+// bounded. Their deadlines are walked beside them, which costs far less than a search for each.
+class MemberWalk : private ElementWalk {
+ public:
+  enum class Deadlines : bool { to_hide, to_tell };
+
+  explicit MemberWalk(const LiveMembers& members, std::uint64_t place = 0,
+                      Deadlines use = Deadlines::to_hide);
+
+  using ElementWalk::key;
+  using ElementWalk::place;
+  using ElementWalk::valid;
+  using ElementWalk::value;
+  void next() {
+    ElementWalk::next();
+    if (beside_.has_value()) {
+      take_deadline();
+    }
+  }
+  [[nodiscard]] bool has_expired() const { return state_.expired(deadline_ms_); }
+  // With Deadlines::to_tell; 0: it has none.
+  [[nodiscard]] std::int64_t deadline_ms() const { return deadline_ms_; }
+  [[nodiscard]] base::Status status() const;
+
+ private:
+  void take_deadline();
+
+  const ShardState& state_;
+  std::optional<ElementWalk> beside_;  // on the deadline of a later member
+  std::int64_t deadline_ms_ = 0;
+  base::Status damage_;
 };
 
 }  // namespace ostraka::kv

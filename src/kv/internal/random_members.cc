@@ -15,17 +15,16 @@ constexpr std::uint64_t kListedMax = 4096;
 // them the chances of the members right behind.
 constexpr std::size_t kNeighbours = 16;
 
-void add(const ElementWalk& walk, std::vector<Drawn>& out) {
+void add(const MemberWalk& walk, std::vector<Drawn>& out) {
   out.push_back({.name = std::string(walk.key()), .value = std::string(walk.value())});
 }
 
 // Every choice of `count` out of the `left` members is equally likely.
 base::Status select_members(LiveMembers& members, std::uint64_t left, std::uint64_t count,
                             base::Prng& prng, std::vector<Drawn>& out) {
-  ElementWalk walk(members.stored(), Part::members);
+  MemberWalk walk(members);
   for (; walk.valid() && count > 0 && left > 0; walk.next()) {
-    OSTRAKA_ASSIGN(const bool expired, members.has_expired(walk.key()));
-    if (!expired && prng.below(left--) < count) {
+    if (!walk.has_expired() && prng.below(left--) < count) {
       add(walk, out);
       --count;
     }
@@ -37,10 +36,9 @@ base::Status select_members(LiveMembers& members, std::uint64_t left, std::uint6
 base::Status draw_one(LiveMembers& members, base::Prng& prng, Drawn& drawn) {
   std::vector<Drawn> neighbours;
   for (std::uint64_t place = prng.next(); neighbours.size() < kNeighbours; place = 0) {
-    auto walk = ElementWalk::members_from(members.stored(), place);
+    MemberWalk walk(members, place);
     for (; walk.valid() && neighbours.size() < kNeighbours; walk.next()) {
-      OSTRAKA_ASSIGN(const bool expired, members.has_expired(walk.key()));
-      if (!expired) {
+      if (!walk.has_expired()) {
         add(walk, neighbours);
       }
     }
