@@ -117,16 +117,19 @@ class Both:
         assert ours == redis, (what, ours, redis)
 
     def let_expire(self, key, name):
-        """Until both have told that the field is gone; some versions say `del` before that."""
+        """Until both have told that the field is gone."""
         told = [[], []]
         for server, listener, events in zip(self.servers, self.listeners, told):
             if server.ask("HPEXPIRE", key, 1, "FIELDS", 1, name).raw == b"*1\r\n:1\r\n":
                 while server.ask("HEXISTS", key, name).content == 1:
                     pass
-                while b"__keyevent@0__:hexpired" not in events:
+                for _ in range(2):
                     events.append(listener.connection.read().content[2].content)
             events += [channel for channel, _ in listener.events()]
-        assert told[0] == sorted(told[1], key=lambda event: event.endswith(b"del")), (key, told)
+        ours, redis = ([event.split(b":")[1] for event in events] for events in told)
+        if redis == [b"hexpire", b"del"]:  # 8.8, when a read is the first to miss the last field
+            redis.insert(1, b"hexpired")
+        assert ours == redis, (key, ours, redis)
 
     def exchange(self, key):
         """Each goes on with the value that the other one had."""
