@@ -8,11 +8,11 @@ set_tests_properties(redis.command_docs PROPERTIES LABELS style)
 if(TARGET ostraka)
   add_test(NAME redis.differential
            COMMAND ${Python3_EXECUTABLE} tests/redis/differential.py --server $<TARGET_FILE:ostraka>
-                   --count 60
+                   --count 60 --covers keys
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.stream_differential
            COMMAND ${Python3_EXECUTABLE} tests/redis/stream_differential.py
-                   --server $<TARGET_FILE:ostraka> --count 60 --length 100
+                   --server $<TARGET_FILE:ostraka> --count 60 --length 100 --covers streams
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.event_differential
            COMMAND ${Python3_EXECUTABLE} tests/redis/event_differential.py
@@ -26,6 +26,9 @@ if(TARGET ostraka)
            COMMAND ${Python3_EXECUTABLE} tests/redis/field_differential.py
                    --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME redis.command_table
+           COMMAND ${Python3_EXECUTABLE} tests/redis/command_table.py --server $<TARGET_FILE:ostraka>
+           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.waiting
            COMMAND ${Python3_EXECUTABLE} tests/redis/waiting.py --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
@@ -34,6 +37,7 @@ if(TARGET ostraka)
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(redis.differential redis.stream_differential redis.event_differential
                        redis.script_differential redis.field_differential redis.waiting redis.dumps
+                       redis.command_table
                        PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 300)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)

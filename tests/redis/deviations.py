@@ -11,7 +11,7 @@ NAMES = {
     "cluster-keyslot": "CLUSTER KEYSLOT and HELP work outside cluster mode",
     "setinfo": "CLIENT SETINFO is taken, as Redis 7.2 does",
     "object-encoding": "OBJECT ENCODING and REFCOUNT follow from the value alone",
-    "object-idletime": "OBJECT IDLETIME is always 0",
+    "object-idletime": "OBJECT IDLETIME is always 0, and FREQ is refused",
     "scan-order": "SCAN and KEYS give keys in their bytewise order; a cursor is a position",
     "scan-in-multi": "SCAN inside MULTI is refused",
     "element-order": "fields of hashes and members of sets come in another order",

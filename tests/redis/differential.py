@@ -2,12 +2,14 @@
 """Runs random command sequences against Ostraka and Redis and compares the raw replies.
 
 Usage: differential.py --ours HOST:PORT | --server PROGRAM [--redis HOST:PORT] [--seed N]
-                       [--count SEQUENCES] [--length COMMANDS] [--keep-going]
+                       [--count SEQUENCES] [--length COMMANDS] [--keep-going] [--covers TEST]
 
 --server starts a single node of this program on free loopback ports, with a fresh data
 directory. Without --redis, a redis-server is started likewise, without persistence; unless
 it is Redis 7.0, the test is skipped. The first difference is reduced to the commands that are
-needed for it. Exit code: 0 equal, 1 different, 2 wrong use, 77 skipped.
+needed for it. With --covers more sequences follow until each command that covered.py gives to
+this test has been compared on data, and it fails if one never is.
+Exit code: 0 equal, 1 different, 2 wrong use, 77 skipped.
 """
 
 import argparse
@@ -22,19 +24,14 @@ import tempfile
 import time
 
 import deviations
+from covered import Covered, command_name
 from resp_client import Connection
 from workload import Workload
 
 CONNECTIONS = 2
-
-
-def command_name(words):
-    name = words[0].lower()
-    containers = (b"client", b"config", b"command", b"object", b"cluster", b"xgroup", b"xinfo",
-                  b"latency", b"memory", b"slowlog")
-    if name in containers and len(words) > 1:
-        return name + b"|" + words[1].lower()
-    return name
+COVERED = Covered()
+COVERED_TIMES = 3
+SEQUENCES_TO_COVER = 1000
 
 
 class Pair:
@@ -81,6 +78,7 @@ class Pair:
         elif self.queued[index] is not None and redis.raw == b"+QUEUED\r\n":
             self.queued[index].append(words)
         self.history.add(name)
+        COVERED.note(words, redis)
 
     def compare(self, index, words, name, ours, redis):
         if ours.raw == redis.raw:
@@ -142,6 +140,8 @@ class Pair:
             pairs = [sorted(zip((c.raw for c in r.content[::2]), (c.raw for c in r.content[1::2])))
                      for r in (ours, redis)]
             return "equal" if pairs[0] == pairs[1] else "different"
+        if name == b"object|freq" and ours.raw.split(b".")[0] == redis.raw.split(b".")[0]:
+            return "equal"  # object-idletime: the advice is another
         refused = b"-ERR CONFIG SET failed "
         if name == b"config|set" and ours.raw.startswith(refused) and redis.raw.startswith(refused):
             return "equal"  # config: which values a name takes
@@ -260,7 +260,11 @@ class Started:
 
     def stop(self):
         self.process.terminate()
-        self.process.wait()
+        try:
+            self.process.wait(20)
+        except subprocess.TimeoutExpired:  # in a command without an end
+            self.process.kill()
+            self.process.wait()
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
@@ -295,7 +299,10 @@ def start_ours(program):
 
 def differences(arguments, ours, redis, workload_type, pair_type):
     found = 0
-    for sequence in range(arguments.count):
+    for sequence in range(max(arguments.count, SEQUENCES_TO_COVER)):
+        if sequence >= arguments.count and not COVERED.missing(arguments.covers, COVERED_TIMES):
+            break
+        arguments.count = max(arguments.count, sequence + 1)
         seed = "%s/%s" % (arguments.seed, sequence)
         workload = workload_type(random.Random(seed))
         steps = [(workload.random.randrange(CONNECTIONS), workload.command())
@@ -325,6 +332,7 @@ def main(workload_type=Workload, pair_type=Pair):
     parser.add_argument("--count", type=int, default=200, help="sequences")
     parser.add_argument("--length", type=int, default=60, help="commands of a sequence")
     parser.add_argument("--keep-going", action="store_true", help="report every difference")
+    parser.add_argument("--covers", choices=("keys", "streams", "later"))
     arguments = parser.parse_args()
     started = []
     try:
@@ -344,7 +352,8 @@ def main(workload_type=Workload, pair_type=Pair):
             server.stop()
     print("%d sequences of %d commands, seed %d: %d differences" %
           (arguments.count, arguments.length, arguments.seed, found))
-    return 1 if found else 0
+    is_whole = arguments.covers is None or COVERED.report(arguments.covers, COVERED_TIMES)
+    return 1 if found or not is_whole else 0
 
 
 if __name__ == "__main__":

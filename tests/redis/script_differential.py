@@ -13,6 +13,7 @@ import hashlib
 import random
 import sys
 
+from covered import Covered
 from differential import start_ours, start_reference
 from known_scripts import BEFORE, FUNCTIONS, KNOWN, SINGLE
 from resp_client import Connection
@@ -74,10 +75,13 @@ class Comparison:
         self.ours, self.redis = Connection(ours), Connection(redis)
         self.differences = 0
         self.asked = 0
+        self.covered = Covered()
 
     def ask(self, what, *words):
         self.asked += 1
-        ours, redis = self.ours.ask(*words).raw, self.redis.ask(*words).raw
+        expected = self.redis.ask(*words)
+        self.covered.note([str(word).encode() for word in words[:2]], expected)
+        ours, redis = self.ours.ask(*words).raw, expected.raw
         if ours != redis:
             self.differences += 1
             print("%s:\n  %s\n  ours:  %r\n  redis: %r" % (what, words[:3], ours, redis))
@@ -155,7 +159,7 @@ def main():
             server.stop()
     print("%d commands, seed %d: %d differences" %
           (comparison.asked, arguments.seed, comparison.differences))
-    return 1 if comparison.differences else 0
+    return 1 if not comparison.covered.report("scripts") or comparison.differences else 0
 
 
 if __name__ == "__main__":

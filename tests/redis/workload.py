@@ -24,6 +24,8 @@ PATTERNS = [b"*", b"a", b"?", b"key:*", b"[ab]", b"[^a]", b"[a-c]", b"\\a", b"*1
 FIELDS = [b"f", b"g", b"1", b"2", b"-7", b"", b"\x00", b"x" * 65, b"field with blanks"]
 COUNTS = [b"0", b"1", b"2", b"-3", b"1000", b"-1000", b"x", b"9223372036854775807",
           b"-9223372036854775808", b"-9223372036854775807"]
+# With the last one Redis would draw members until its memory is full.
+DRAWN = COUNTS[:-1]
 SCORES = [b"0", b"1", b"2", b"-1", b"0.1", b"0.2", b"1e20", b"3.0e2", b"inf", b"-inf", b"0x10",
           b"1e-320", b"12345678901234567"]
 BAD_SCORES = [b"x", b"", b"nan", b" 1", b"1e400"]
@@ -57,6 +59,21 @@ DATABASES = [b"0", b"1", b"2", b"15", b"16", b"-1", b"x"]
 class Workload:
     def __init__(self, random):
         self.random = random
+        # Most commands would find nothing in a database that only chance has filled.
+        self.first = self.filling() if random.random() < 0.7 else []
+
+    def filling(self):
+        """Commands that give the keys values, mostly of one type."""
+        kinds = [lambda: [b"SET", self.pick(VALUES)], lambda: [b"RPUSH", *FIELDS, *self.items()],
+                 lambda: [b"HSET", *(w for field in FIELDS for w in (field, self.pick(VALUES)))],
+                 lambda: [b"SADD", *self.fields(), *self.fields()],
+                 lambda: [b"ZADD", *self.scored(), *self.scored()]]
+        kinds += [self.pick(kinds)] * 10
+        values = [self.pick(kinds)() for _ in KEYS]
+        return [[words[0], key] + words[1:] for key, words in zip(KEYS, values)] + [
+            [b"EXPIREAT", self.key(), b"4102444850"], [b"DEL", self.key()],
+            [b"ZADD", NAMED] + [word for field in FIELDS for word in (b"0", field)],
+            [b"GEOADD", b"geo"] + [w for name, place in PLACES.items() for w in (*place, name)]]
 
     def pick(self, values):
         return self.random.choice(values)
@@ -295,8 +312,8 @@ class Workload:
             "hexists": lambda: [k(), pick(FIELDS)],
             "hincrby": lambda: [k(), pick(FIELDS), pick(INTEGERS)],
             "hincrbyfloat": lambda: [k(), pick(FIELDS), pick(FLOATS)],
-            "hrandfield": lambda: [k()] + pick([[], [pick(COUNTS)], [pick(COUNTS), b"WithValues"],
-                                                [pick(COUNTS), b"nope"]]),
+            "hrandfield": lambda: [k()] + pick([[], [pick(DRAWN)], [pick(DRAWN), b"WithValues"],
+                                                [pick(DRAWN), b"nope"]]),
             "hscan": lambda: [k(), pick([b"0", b"0", b"x"])] + self.scan_options(),
             # lists
             "lpush": lambda: [k()] + self.items(),
@@ -340,7 +357,7 @@ class Workload:
             "smembers": lambda: [k()],
             "scard": lambda: [k()],
             "spop": lambda: [k()] + pick([[], [pick(COUNTS)], [pick(COUNTS), b"nope"]]),
-            "srandmember": lambda: [k()] + pick([[], [pick(COUNTS)], [pick(COUNTS), b"nope"]]),
+            "srandmember": lambda: [k()] + pick([[], [pick(DRAWN)], [pick(DRAWN), b"nope"]]),
             "smove": lambda: [k(), k(), pick(FIELDS)],
             "sinter": self.keys,
             "sunion": self.keys,
@@ -375,8 +392,8 @@ class Workload:
             "zremrangebyscore": self.by_score,
             "zremrangebylex": self.by_name,
             "zscan": lambda: [k(), pick([b"0", b"0", b"x"])] + self.scan_options(),
-            "zrandmember": lambda: [k()] + pick([[], [pick(COUNTS)], [pick(COUNTS), b"WithScores"],
-                                                 [pick(COUNTS), b"nope"]]),
+            "zrandmember": lambda: [k()] + pick([[], [pick(DRAWN)], [pick(DRAWN), b"WithScores"],
+                                                 [pick(DRAWN), b"nope"]]),
             "zunion": lambda: self.combined() + self.some([b"WITHSCORES"]),
             "zinter": lambda: self.combined() + self.some([b"WITHSCORES"]),
             "zdiff": lambda: self.counted_keys() + self.some([b"WITHSCORES"], [b"nope"]),
@@ -519,6 +536,8 @@ class Workload:
     }
 
     def command(self):
+        if self.first:
+            return self.first.pop(0)
         table = self.generators()
         names = list(table)
         weights = [self.WEIGHTS.get(name, 1) for name in names]

@@ -55,9 +55,11 @@ ostraka_module(
     internal/job_script.cc
     internal/job_walk.cc
     internal/job_watch.cc
+    internal/key_specs.cc
     internal/latency_events.cc
     internal/lcs.cc
     internal/local_acl.cc
+    internal/local_admin.cc
     internal/local_client.cc
     internal/local_client_control.cc
     internal/local_cluster.cc
@@ -143,6 +145,7 @@ ostraka_module(
     internal/handlers.h
     internal/info_at_rest.h
     internal/job.h
+    internal/key_specs.h
     internal/latency_events.h
     internal/local.h
     internal/logins.h

@@ -157,6 +157,14 @@ TEST_F(ClusterAddress, TellsWhoHasWhichSlots) {
       " 0 0 0 connected\n";
   EXPECT_EQ(clients[1]->command("CLUSTER NODES"),
             "$" + std::to_string(nodes.size()) + "\r\n" + nodes + "\r\n");
+  EXPECT_EQ(testing::strings_of(clients[1]->command("CLUSTER REPLICAS " + std::string(40, 'a'))),
+            std::vector{std::string(40, 'c') + " 10.0.0.1:7002@0 slave " + std::string(40, 'a') +
+                        " 0 0 0 connected"});
+  EXPECT_EQ(clients[1]->command("CLUSTER SLAVES " + std::string(40, 'b')), "*0\r\n");
+  EXPECT_EQ(clients[1]->command("CLUSTER REPLICAS " + std::string(40, 'c')),
+            "-ERR The specified node is not a master\r\n");
+  EXPECT_EQ(clients[1]->command("CLUSTER REPLICAS x"), "-ERR Unknown node x\r\n");
+  EXPECT_TRUE(clients[1]->command("CLUSTER MEET a 1").contains("ostraka server --join"));
   EXPECT_EQ(clients[1]->command("CLUSTER MYID"), "$40\r\n" + std::string(40, 'b') + "\r\n");
   const std::string info = clients[1]->command("CLUSTER INFO");
   EXPECT_NE(info.find("cluster_state:ok\r\n"), std::string::npos);
@@ -235,7 +243,7 @@ TEST_F(ClusterAddress, IsNeededForAllButKeyslot) {
                    {"CLUSTER GETKEYSINSLOT 1 1", kDisabled},
                    {"CLUSTER COUNT-FAILURE-REPORTS x", kDisabled},
                    {"ASKING", kDisabled},
-                   {"CLUSTER MEET a 1", "-ERR unknown subcommand 'MEET'. Try CLUSTER HELP.\r\n"}});
+                   {"CLUSTER MEET a 1", kDisabled}});
 }
 
 }  // namespace

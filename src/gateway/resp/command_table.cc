@@ -22,19 +22,6 @@ constexpr std::size_t kNameBytesMax = 32;
 
 constexpr char lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
 
-// Words separated by one space.
-constexpr bool has_word(std::string_view words, std::string_view word) {
-  std::size_t at = 0;
-  while (at < words.size()) {
-    const std::size_t end = std::min(words.find(' ', at), words.size());
-    if (words.substr(at, end - at) == word) {
-      return true;
-    }
-    at = end + 1;
-  }
-  return false;
-}
-
 // Places of the rows by the hash of their names; every request looks into it.
 constexpr std::size_t kPlaces = 1024;
 constexpr std::uint16_t kNoRow = 0xffff;

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <span>
 #include <string_view>
@@ -56,6 +57,19 @@ inline constexpr std::size_t kCommandCount = 0
 [[nodiscard]] bool is_container(const CommandSpec& spec);
 [[nodiscard]] bool is_subcommand(const CommandSpec& spec);
 [[nodiscard]] std::span<const CommandSpec> subcommands_of(const CommandSpec& container);
+
+// Words separated by one space.
+[[nodiscard]] constexpr bool has_word(std::string_view words, std::string_view word) {
+  std::size_t at = 0;
+  while (at < words.size()) {
+    const std::size_t end = std::min(words.find(' ', at), words.size());
+    if (words.substr(at, end - at) == word) {
+      return true;
+    }
+    at = end + 1;
+  }
+  return false;
+}
 
 // True when the word is among the flags.
 [[nodiscard]] bool has_flag(const CommandSpec& spec, std::string_view flag);

@@ -35,6 +35,36 @@ TEST_F(Local, PingEchoSelect) {
   EXPECT_EQ(client->command("SELECT x"), "-ERR value is not an integer or out of range\r\n");
 }
 
+TEST_F(Local, WhatIsRefusedSaysWhyAndWhatToDo) {
+  EXPECT_EQ(client->command("BGSAVE"),
+            "-ERR 'bgsave' is refused: what was acknowledged is on disk already; `ostraka export "
+            "FILE` writes a dump\r\n");
+  EXPECT_TRUE(client->command("REPLICAOF other 1").contains("ostraka import --follow"));
+  EXPECT_EQ(client->command("SLAVEOF no one"), "+OK\r\n");
+  for (const CommandSpec& spec : all_commands()) {
+    if (handler_of(spec.id).local == refuse_by_summary) {
+      EXPECT_TRUE(spec.summary.starts_with("Refused: ") && spec.summary.contains("; "))
+          << spec.name;
+    }
+  }
+  client->command("MULTI");
+  EXPECT_EQ(client->command("SAVE"), "-ERR Command not allowed inside a transaction\r\n");
+}
+
+TEST_F(Local, AnswersWhatToolsAskAtTheirStart) {
+  EXPECT_EQ(client->command("LASTSAVE"), ":1700000000\r\n");
+  EXPECT_EQ(client->command("MODULE LIST"), "*0\r\n");
+  EXPECT_TRUE(client->command("LOLWUT").contains("Redis ver. 7.0."));
+}
+
+TEST_F(Local, SettingsOfPackingAreKeptUnderBothNames) {
+  EXPECT_EQ(client->command("CONFIG SET hash-max-ziplist-value 7 list-max-ziplist-size -1"),
+            "+OK\r\n");
+  EXPECT_TRUE(client->command("CONFIG SET hash-max-ziplist-value -1").starts_with("-ERR"));
+  EXPECT_TRUE(client->command("CONFIG GET hash-max-listpack-value").ends_with("$1\r\n7\r\n"));
+  EXPECT_TRUE(client->command("CONFIG SET timeout 1 TIMEOUT 2").contains("duplicate parameter"));
+}
+
 TEST_F(Local, Hello) {
   EXPECT_EQ(client->command("HELLO 4"), "-NOPROTO unsupported protocol version\r\n");
   EXPECT_EQ(client->command("HELLO x"),

@@ -54,6 +54,19 @@ struct ConnectionLimits {
 inline constexpr base::Duration kNeverSlow =
     base::Duration::nanoseconds(std::numeric_limits<std::int64_t>::max());
 
+// Redis' hash-max-listpack-entries and its kind, with their defaults: for CONFIG alone.
+struct Packing {
+  std::int64_t hash_entries = 512;
+  std::int64_t hash_value = 64;
+  std::int64_t list_depth = 0;
+  std::int64_t list_size = -2;
+  std::int64_t set_entries = 512;
+  std::int64_t stream_bytes = 4096;
+  std::int64_t stream_entries = 100;
+  std::int64_t zset_entries = 128;
+  std::int64_t zset_value = 64;
+};
+
 struct Options {
   // An address that speaks Redis Cluster, with one keyspace; outlives the server. Null: an ordinary
   // address, with databases.
@@ -95,6 +108,7 @@ struct Options {
   std::size_t slow_log_entries_max = 128;
   // And those that take so long are events for LATENCY.
   base::Duration latency_event_from = kNeverSlow;
+  Packing packing;
   std::uint64_t seed = 1;  // RANDOMKEY
 };
 

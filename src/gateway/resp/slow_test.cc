@@ -167,6 +167,10 @@ TEST_F(Slow, LatencyHasEventsAboveItsThreshold) {
   EXPECT_EQ(strings_of(client->command("LATENCY LATEST")), (Texts{"command", "fast-command"}));
   EXPECT_TRUE(client->command("LATENCY HISTORY command").starts_with("*1\r\n*2\r\n:"));
   EXPECT_EQ(client->command("LATENCY HISTORY nope"), "*0\r\n");
+  const std::string graph = client->command("LATENCY GRAPH command");
+  EXPECT_TRUE(graph.contains("command - high ") && graph.ends_with("###\n\r\n")) << graph;
+  EXPECT_EQ(client->command("LATENCY GRAPH nope"),
+            "-ERR No samples available for event 'nope'\r\n");
   EXPECT_NE(client->command("LATENCY DOCTOR").find("fast-command: in 1 of"), std::string::npos);
   EXPECT_EQ(client->command("LATENCY RESET command nope"), ":1\r\n");
   EXPECT_EQ(client->command("LATENCY RESET"), ":1\r\n");

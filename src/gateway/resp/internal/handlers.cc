@@ -152,6 +152,7 @@ constexpr void add_local(Table& table) {
   table.local(CommandId::command_count, answer_command_count);
   table.local(CommandId::command_docs, answer_command_docs);
   table.local(CommandId::command_getkeys, answer_command_getkeys);
+  table.local(CommandId::command_getkeysandflags, answer_command_getkeys);
   table.local(CommandId::command_help, answer_help);
   table.local(CommandId::command_info, answer_command_info);
   table.local(CommandId::command_list, answer_command_list);
@@ -185,6 +186,7 @@ constexpr void add_users(Table& table) {
 
 constexpr void add_operators(Table& table) {
   table.local(CommandId::latency_doctor, answer_latency_doctor);
+  table.local(CommandId::latency_graph, answer_latency_graph);
   table.local(CommandId::latency_help, answer_help);
   table.local(CommandId::latency_histogram, answer_latency_histogram);
   table.local(CommandId::latency_history, answer_latency_history);
@@ -198,6 +200,48 @@ constexpr void add_operators(Table& table) {
   table.local(CommandId::slowlog_help, answer_help);
   table.local(CommandId::slowlog_len, answer_slowlog_len);
   table.local(CommandId::slowlog_reset, answer_slowlog_reset);
+}
+
+constexpr void add_admin(Table& table) {
+  table.local(CommandId::lastsave, answer_lastsave);
+  table.local(CommandId::lolwut, answer_lolwut);
+  table.local(CommandId::module_help, answer_help);
+  table.local(CommandId::module_list, answer_module_list);
+  table.local(CommandId::replicaof, answer_replicaof);
+  table.local(CommandId::slaveof, answer_replicaof);
+  for (const CommandId id : {CommandId::bgrewriteaof,
+                             CommandId::bgsave,
+                             CommandId::cluster_addslots,
+                             CommandId::cluster_addslotsrange,
+                             CommandId::cluster_bumpepoch,
+                             CommandId::cluster_delslots,
+                             CommandId::cluster_delslotsrange,
+                             CommandId::cluster_failover,
+                             CommandId::cluster_flushslots,
+                             CommandId::cluster_forget,
+                             CommandId::cluster_links,
+                             CommandId::cluster_meet,
+                             CommandId::cluster_replicate,
+                             CommandId::cluster_reset,
+                             CommandId::cluster_saveconfig,
+                             CommandId::cluster_set_config_epoch,
+                             CommandId::cluster_setslot,
+                             CommandId::config_rewrite,
+                             CommandId::debug,
+                             CommandId::failover,
+                             CommandId::memory_malloc_stats,
+                             CommandId::memory_purge,
+                             CommandId::migrate,
+                             CommandId::module_load,
+                             CommandId::module_loadex,
+                             CommandId::module_unload,
+                             CommandId::pfdebug,
+                             CommandId::pfselftest,
+                             CommandId::psync,
+                             CommandId::save,
+                             CommandId::shutdown}) {
+    table.local(id, refuse_by_summary);
+  }
 }
 
 constexpr void add_pubsub(Table& table) {
@@ -227,7 +271,9 @@ constexpr void add_cluster(Table& table) {
   table.local(CommandId::cluster_keyslot, answer_cluster_keyslot);
   table.local(CommandId::cluster_myid, answer_cluster_myid);
   table.local(CommandId::cluster_nodes, answer_cluster_nodes);
+  table.local(CommandId::cluster_replicas, answer_cluster_replicas);
   table.local(CommandId::cluster_shards, answer_cluster_shards);
+  table.local(CommandId::cluster_slaves, answer_cluster_replicas);
   table.local(CommandId::cluster_slots, answer_cluster_slots);
   table.local(CommandId::readonly, answer_readonly);
   table.local(CommandId::readwrite, answer_readwrite);
@@ -472,6 +518,7 @@ constexpr Handlers make_handlers() {
   add_local(table);
   add_users(table);
   add_operators(table);
+  add_admin(table);
   return table.handlers();
 }
 

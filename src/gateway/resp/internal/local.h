@@ -63,6 +63,12 @@ void answer_config_set(LocalContext& context, Arguments words, codec::RespWriter
 void answer_config_resetstat(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_memory_doctor(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_memory_stats(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_lastsave(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_lolwut(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_module_list(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_replicaof(LocalContext& context, Arguments words, codec::RespWriter& reply);
+// Of commands whose summary begins with "Refused".
+void refuse_by_summary(LocalContext& context, Arguments words, codec::RespWriter& reply);
 
 // MONITOR, SLOWLOG and LATENCY
 void answer_monitor(LocalContext& context, Arguments words, codec::RespWriter& reply);
@@ -70,6 +76,7 @@ void answer_slowlog_get(LocalContext& context, Arguments words, codec::RespWrite
 void answer_slowlog_len(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_slowlog_reset(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_latency_doctor(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_latency_graph(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_latency_histogram(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_latency_history(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_latency_latest(LocalContext& context, Arguments words, codec::RespWriter& reply);
@@ -115,6 +122,7 @@ void answer_cluster_info(LocalContext& context, Arguments words, codec::RespWrit
 void answer_cluster_keyslot(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_myid(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_nodes(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_cluster_replicas(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_shards(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_slots(LocalContext& context, Arguments words, codec::RespWriter& reply);
 

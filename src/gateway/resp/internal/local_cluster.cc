@@ -90,7 +90,7 @@ std::string describe_node(const SlotMap& map, const SlotOwners& owners, std::siz
     line += part.first == part.last ? fmt::format(" {}", part.first)
                                     : fmt::format(" {}-{}", part.first, part.last);
   }
-  return line + "\n";
+  return line;
 }
 
 }  // namespace
@@ -136,9 +136,33 @@ void answer_cluster_nodes(LocalContext& context, Arguments /*words*/, RespWriter
   const SlotOwners owners = owners_of(*map);
   std::string lines;
   for (std::size_t node = 0; node < map->nodes.size(); ++node) {
-    lines += describe_node(*map, owners, node);
+    lines += describe_node(*map, owners, node) + "\n";
   }
   reply.verbatim(lines);
+}
+
+void answer_cluster_replicas(LocalContext& context, Arguments words, RespWriter& reply) {
+  const SlotMap* map = find_map(context, reply);
+  if (map == nullptr) {
+    return;
+  }
+  const auto master = static_cast<std::size_t>(
+      std::ranges::find(map->nodes, words[2], &ClusterNode::id) - map->nodes.begin());
+  const SlotOwners owners = owners_of(*map);
+  if (master == map->nodes.size()) {
+    reply.error("ERR Unknown node " + std::string(words[2]));
+    return;
+  }
+  if (owners.master_of[master].has_value()) {
+    reply.error("ERR The specified node is not a master");
+    return;
+  }
+  reply.array(static_cast<std::size_t>(std::ranges::count(owners.master_of, master)));
+  for (std::size_t node = 0; node < map->nodes.size(); ++node) {
+    if (owners.master_of[node] == master) {
+      reply.bulk(describe_node(*map, owners, node));
+    }
+  }
 }
 
 void answer_cluster_myid(LocalContext& context, Arguments /*words*/, RespWriter& reply) {

@@ -1,6 +1,7 @@
 #include "base/glob.h"
 #include "gateway/resp/internal/argument_docs.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/key_specs.h"
 #include "gateway/resp/internal/local.h"
 
 #include <algorithm>
@@ -30,39 +31,6 @@ void write_words(const std::vector<std::string_view>& words, RespWriter& reply) 
   for (const std::string_view word : words) {
     reply.simple(word);
   }
-}
-
-void write_key_specs(const CommandSpec& spec, RespWriter& reply) {
-  if (spec.first_key == 0) {
-    reply.set(0);
-    return;
-  }
-  reply.set(1);
-  reply.map(3);
-  reply.bulk("flags");
-  const bool writes = has_flag(spec, "write");
-  write_words({writes ? "RW" : "RO", writes ? "update" : "access"}, reply);
-  reply.bulk("begin_search");
-  reply.map(2);
-  reply.bulk("type");
-  reply.bulk("index");
-  reply.bulk("spec");
-  reply.map(1);
-  reply.bulk("index");
-  reply.integer(spec.first_key);
-  reply.bulk("find_keys");
-  reply.map(2);
-  reply.bulk("type");
-  reply.bulk("range");
-  reply.bulk("spec");
-  reply.map(3);
-  reply.bulk("lastkey");
-  // Counted from the first key when it is not negative.
-  reply.integer(spec.last_key < 0 ? spec.last_key : spec.last_key - spec.first_key);
-  reply.bulk("keystep");
-  reply.integer(spec.key_step);
-  reply.bulk("limit");
-  reply.integer(0);
 }
 
 void write_info(const CommandSpec& spec, RespWriter& reply) {
@@ -217,6 +185,7 @@ void answer_help(LocalContext& /*context*/, Arguments words, RespWriter& reply) 
   }
 }
 
+// Also GETKEYSANDFLAGS.
 void answer_command_getkeys(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
   const Arguments command = words.subspan(2);
   const CommandSpec* spec = find_command(command[0]);
@@ -226,19 +195,29 @@ void answer_command_getkeys(LocalContext& /*context*/, Arguments words, RespWrit
   }
   if (spec == nullptr) {
     reply.error("ERR Invalid command specified");
-  } else if (!has_keys(*spec)) {
+  } else if (!has_keys(*spec) || spec->group == "pubsub") {
     reply.error("ERR The command has no key arguments");
   } else if (!arity_matches(*spec, command.size())) {
     reply.error("ERR Invalid number of arguments specified for command");
   } else {
     const KeyPositions keys = key_positions(*spec, command);
+    if (keys.first == 0 && runs_script(spec->id)) {
+      reply.array(0);
+      return;
+    }
     if (keys.first == 0) {
       reply.error("ERR Invalid arguments specified for command");
       return;
     }
     reply.array((keys.last - keys.first) / keys.step + (keys.counted_behind_first ? 0 : 1));
     for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
+      if (equals_ignoring_case(words[1], "getkeys")) {
+        reply.bulk(command[i]);
+        continue;
+      }
+      reply.array(2);
       reply.bulk(command[i]);
+      write_key_flags(*spec, command, i == keys.first, reply);
     }
   }
 }

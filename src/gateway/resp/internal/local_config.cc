@@ -102,6 +102,17 @@ void give_key_events(ServerContext& server, base::ByteView value) {
                                  server.router.log_time_now());
 }
 
+// How Redis packs collections in its memory. Programs that tune it at their start would stop at a
+// refusal, so the numbers are kept and told again; nothing depends on them.
+template <std::int64_t Packing::* kField>
+constexpr Setting packing(std::string_view name) {
+  return {name, [](const ServerContext& s) { return fmt::format("{}", s.options.packing.*kField); },
+          [](Options& options, std::int64_t value) {
+            options.packing.*kField = value;
+            return value >= 0 || kField == &Packing::list_size;
+          }};
+}
+
 // Names that clients read, with the value that says how this server behaves. Sorted.
 constexpr Setting kSettings[] = {
     {"appendfsync", [](const ServerContext&) { return std::string("always"); }, nullptr},
@@ -115,12 +126,19 @@ constexpr Setting kSettings[] = {
     {"cluster-require-full-coverage", [](const ServerContext&) { return std::string("no"); },
      nullptr},
     {"databases", [](const ServerContext&) { return number(kDatabases); }, nullptr},
+    packing<&Packing::hash_entries>("hash-max-listpack-entries"),
+    packing<&Packing::hash_value>("hash-max-listpack-value"),
+    packing<&Packing::hash_entries>("hash-max-ziplist-entries"),
+    packing<&Packing::hash_value>("hash-max-ziplist-value"),
     {"latency-monitor-threshold",
      [](const ServerContext& s) {
        const base::Duration from = s.options.latency_event_from;
        return fmt::format("{}", from == kNeverSlow ? kNoLatencyEvents : from.as_milliseconds());
      },
      write_latency_event_from},
+    packing<&Packing::list_depth>("list-compress-depth"),
+    packing<&Packing::list_size>("list-max-listpack-size"),
+    packing<&Packing::list_size>("list-max-ziplist-size"),
     {"maxclients", [](const ServerContext& s) { return number(s.options.clients_max); },
      write_clients_max},
     {"maxmemory", [](const ServerContext&) { return std::string("0"); }, nullptr},
@@ -141,6 +159,7 @@ constexpr Setting kSettings[] = {
      [](const ServerContext& s) { return number(s.options.connection.requests.bulk_bytes_max); },
      nullptr},
     {"save", [](const ServerContext&) { return std::string(); }, nullptr},
+    packing<&Packing::set_entries>("set-max-intset-entries"),
     {"slowlog-log-slower-than",
      [](const ServerContext& s) {
        const base::Duration from = s.options.slow_log_from;
@@ -150,6 +169,8 @@ constexpr Setting kSettings[] = {
     {"slowlog-max-len",
      [](const ServerContext& s) { return number(s.options.slow_log_entries_max); },
      write_slow_log_entries_max},
+    packing<&Packing::stream_bytes>("stream-node-max-bytes"),
+    packing<&Packing::stream_entries>("stream-node-max-entries"),
     {"timeout",
      [](const ServerContext& s) {
        return fmt::format("{}", s.options.idle_max.as_milliseconds() / 1000);
@@ -157,6 +178,10 @@ constexpr Setting kSettings[] = {
      write_idle_max},
     {"tracking-table-max-keys",
      [](const ServerContext& s) { return number(s.options.tracked_keys_max); }, write_tracked_keys},
+    packing<&Packing::zset_entries>("zset-max-listpack-entries"),
+    packing<&Packing::zset_value>("zset-max-listpack-value"),
+    packing<&Packing::zset_entries>("zset-max-ziplist-entries"),
+    packing<&Packing::zset_value>("zset-max-ziplist-value"),
 };
 
 const Setting* find_setting(base::ByteView name) {
@@ -185,6 +210,10 @@ std::string apply_setting(ServerContext& server, const Setting& setting, base::B
     return "argument couldn't be parsed into an integer or is out of range";
   }
   return {};
+}
+
+std::string refusal_of_setting(base::ByteView name, std::string_view why) {
+  return fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, why);
 }
 
 }  // namespace
@@ -222,6 +251,12 @@ void answer_config_set(LocalContext& context, Arguments words, RespWriter& reply
           fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'", words[i]));
       return;
     }
+    for (std::size_t earlier = 2; earlier < i; earlier += 2) {
+      if (equals_ignoring_case(words[earlier], words[i])) {
+        reply.error(refusal_of_setting(words[i], "duplicate parameter"));
+        return;
+      }
+    }
   }
   // All or nothing.
   const Options before = context.server.options;
@@ -229,8 +264,7 @@ void answer_config_set(LocalContext& context, Arguments words, RespWriter& reply
     const std::string error = apply_setting(context.server, *find_setting(words[i]), words[i + 1]);
     if (!error.empty()) {
       context.server.options = before;
-      reply.error(fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}",
-                              words[i], error));
+      reply.error(refusal_of_setting(words[i], error));
       return;
     }
   }

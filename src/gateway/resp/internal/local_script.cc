@@ -2,9 +2,12 @@
 
 namespace ostraka::gateway::resp {
 
-void answer_script_debug(LocalContext& /*context*/, Arguments /*words*/, codec::RespWriter& reply) {
-  reply.error(
-      "ERR SCRIPT DEBUG is not there: a script that waits for somebody would stop its shard");
+void answer_script_debug(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  if (equals_ignoring_case(words[2], "no")) {
+    reply.simple("OK");
+  } else {
+    refuse_by_summary(context, words, reply);
+  }
 }
 
 // Also FUNCTION KILL. What the script did is gone with it: nothing of it was in the log.

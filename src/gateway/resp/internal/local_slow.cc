@@ -128,6 +128,29 @@ void answer_latency_history(LocalContext& context, Arguments words, RespWriter& 
   }
 }
 
+// The first line is that of Redis; then a bar for each sample, the oldest first.
+void answer_latency_graph(LocalContext& context, Arguments words, RespWriter& reply) {
+  constexpr std::int64_t kBarMax = 50;
+  const LatencyEvents::Event* const event = context.server.latency_events.find(words[2]);
+  if (event == nullptr) {
+    reply.error(fmt::format("ERR No samples available for event '{}'", words[2]));
+    return;
+  }
+  const auto [low, high] =
+      std::ranges::minmax(event->samples, {}, &LatencyEvents::Sample::milliseconds);
+  std::string graph = fmt::format("{} - high {} ms, low {} ms (all time high {} ms)\n", words[2],
+                                  high.milliseconds, low.milliseconds, event->milliseconds_max);
+  const std::int64_t now = context.server.executor.wall_now().as_milliseconds() / 1000;
+  for (const LatencyEvents::Sample& sample : event->samples) {
+    const std::int64_t bar =
+        sample.milliseconds * kBarMax / std::max<std::int64_t>(high.milliseconds, 1);
+    fmt::format_to(std::back_inserter(graph), "{:>6} s ago {:>6} ms {}\n",
+                   now - sample.unix_seconds, sample.milliseconds,
+                   std::string(static_cast<std::size_t>(bar), '#'));
+  }
+  reply.verbatim(graph);
+}
+
 void answer_latency_reset(LocalContext& context, Arguments words, RespWriter& reply) {
   LatencyEvents& events = context.server.latency_events;
   std::size_t count = 0;

@@ -61,6 +61,7 @@ void Connection::queue(const CommandSpec& spec, Arguments words) {
   // What a connection is sent from now on is not a matter of its transaction.
   const bool listens = handler.in_turn && !publishes(spec.id);
   if (listens || spec.id == CommandId::client_reply ||
+      (handler.local != nullptr && has_flag(spec, "no_multi")) ||
       (handler.encode == nullptr && handler.local == nullptr && !handler.is_computed)) {
     reject(&spec, "ERR Command not allowed inside a transaction");
     return;

@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+"""Every command and subcommand of Redis 7.0 is known here, and described as Redis describes it.
+
+Usage: command_table.py --server PROGRAM
+
+Rights of users and the routing of cluster clients follow from these descriptions. Exit code: 0
+equal, 1 different, 77 skipped.
+"""
+
+import argparse
+import sys
+from typing import Any
+
+from differential import start_ours, start_reference
+from resp_client import Connection, Reply
+
+# Refused, and so described without their keys.
+WITHOUT_KEYS = {b"migrate", b"pfdebug"}
+WHOLE_COMMANDS = [
+    "set k v", "set k get GET", "bitfield k get u8 0", "bitfield k incrby u8 0 1", "mset a 1 b 2",
+    "lmove a b left right", "sort a store b", "zunionstore d 2 a b", "eval x 1 a b", "eval x 0",
+    "xread count 1 streams a b 0 0", "bitop and d a b", "memory usage k", "ping a", "spublish a b",
+    "georadius a 1 1 1 m store b", "rename a b", "blmpop 0 2 a b left",
+]
+
+
+def plain(reply: Reply) -> Any:
+    if not isinstance(reply.content, list):
+        return reply.content
+    items = [plain(item) for item in reply.content]
+    if reply.kind == "%":
+        return {name: value for name, value in zip(items[::2], items[1::2]) if name != b"notes"}
+    return items
+
+
+def description(server: Connection, name: bytes) -> Any:
+    """Arity, flags, keys, categories and key specifications."""
+    info = plain(server.ask("COMMAND", "INFO", name))[0]
+    return info and ([info[1], info[6]] if name in WITHOUT_KEYS else info[1:7] + info[8])
+
+
+def compare(redis: Connection, ours: Connection) -> int:
+    for server in (redis, ours):
+        server.ask("HELLO", 3)
+    names = sorted(plain(redis.ask("COMMAND", "LIST")))
+    answers = [(name.decode(), description(ours, name), description(redis, name)) for name in names]
+    for command in WHOLE_COMMANDS:
+        words = ["COMMAND", "GETKEYSANDFLAGS", *command.split()]
+        answers.append((command, ours.ask(*words).raw, redis.ask(*words).raw))
+    different = [answer for answer in answers if answer[1] != answer[2]]
+    for answer in different:
+        print("%s\n  ours:  %r\n  redis: %r" % answer)
+    subcommands = sum(b"|" in name for name in names)
+    print("%d commands, %d subcommands: %d differences" %
+          (len(names) - subcommands, subcommands, len(different)))
+    return 1 if different else 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.split("\n")[0])
+    parser.add_argument("--server", metavar="PROGRAM", required=True)
+    arguments = parser.parse_args()
+    started = [start_reference()]
+    if started[0] is None:
+        return 77
+    try:
+        started.append(start_ours(arguments.server))
+        return compare(*(Connection(server.endpoint) for server in started))
+    finally:
+        for server in started:
+            server.stop()
+
+
+if __name__ == "__main__":
+    sys.exit(main())

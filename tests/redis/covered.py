@@ -1,0 +1,70 @@
+"""Which commands of the table a differential test has to compare, and which of them it has.
+
+A command counts when Redis has carried it out and found something: an error, nil, 0 or an empty
+reply would be the same from a server that does nothing.
+"""
+
+import collections
+
+import command_docs
+from resp_client import Reply
+
+# Their commands are not about data, unless they read or write.
+WITHOUT_DATA = ("connection", "server", "cluster", "pubsub")
+# The rest is for differential.py, whatever group is added.
+TESTS_OF_GROUPS = {"stream": "streams", "scripting": "scripts"}
+EXCUSED = {
+    "lolwut": "reads nothing",
+    "object|idletime": "always 0",
+    "wait": "always 0 without replicas",
+    "script|kill": "needs a script that runs: tests/process/scripts_test.py",
+    "function|kill": "the same",
+}
+ROWS = command_docs.rows()
+CONTAINERS = {row["name"].split("|")[0].encode() for row in ROWS if "|" in row["name"]}
+
+
+def command_name(words: list[bytes]) -> bytes:
+    name = words[0].lower()
+    return name + b"|" + words[1].lower() if name in CONTAINERS and len(words) > 1 else name
+
+
+def commands_of(test: str) -> list[bytes]:
+    found = []
+    for row in ROWS:
+        name = row["name"]
+        has_data = row["group"] not in WITHOUT_DATA or {"readonly", "write"} & set(
+            row["flags"].split())
+        if (not has_data or name in EXCUSED or name.endswith("|help") or
+                name.encode() in CONTAINERS or row["summary"].startswith("Refused")):
+            continue
+        is_later = tuple(map(int, row["since"].split("."))) >= (7, 2)
+        if test == ("later" if is_later else TESTS_OF_GROUPS.get(row["group"], "keys")):
+            found.append(name.encode())
+    return found
+
+
+def has_found(reply: Reply) -> bool:
+    if isinstance(reply.content, list):
+        return any(has_found(item) for item in reply.content)
+    if reply.kind == ":":
+        return bool(reply.content > 0)
+    return reply.kind not in "-_" and reply.content not in (None, b"", b"0", b"none", b"QUEUED")
+
+
+class Covered:
+    def __init__(self) -> None:
+        self.times: collections.Counter[bytes] = collections.Counter()
+
+    def note(self, words: list[bytes], redis: Reply) -> None:
+        self.times[command_name(words)] += has_found(redis)
+
+    def missing(self, test: str, times: int = 1) -> list[str]:
+        return [name.decode() for name in commands_of(test) if self.times[name] < times]
+
+    def report(self, test: str, times: int = 1) -> bool:
+        """Whether nothing is missing."""
+        missing, wanted = self.missing(test, times), len(commands_of(test))
+        print("compared on data: %d of %d commands%s" % (
+            wanted - len(missing), wanted, "; not: " + " ".join(missing) if missing else ""))
+        return not missing
