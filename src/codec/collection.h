@@ -52,7 +52,7 @@ inline constexpr std::uint32_t kCombineScores = 512;
 // negative one: all. `value` is the list of both bounds; the upper one, exclusive, may be missing.
 // The answer has kElementNames and kElementValues, which are scores.
 inline constexpr std::uint32_t kSortedByScore = 2048;  // bounds as score_bound() gives them
-inline constexpr std::uint32_t kSortedByName = 4096;   // among the members with the lowest score
+inline constexpr std::uint32_t kSortedByName = 4096;   // as if names rose with the scores
 inline constexpr std::uint32_t kSortedReverse = 8192;  // from the end
 
 // Flags of sorted_put.

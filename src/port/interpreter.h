@@ -29,6 +29,8 @@ class ScriptHost {
   // the call only.
   virtual void call(std::span<const base::ByteView> words, ReplyForm form, std::string& reply) = 0;
   [[nodiscard]] virtual bool knows(std::span<const base::ByteView> words) = 0;
+  // Of a command that it knows: whether the user of the script has the rights for it.
+  [[nodiscard]] virtual bool may_call(std::span<const base::ByteView> words) = 0;
 };
 
 struct ScriptProgram {

@@ -29,7 +29,8 @@ class LuaInterpreter final : public port::Interpreter {
     if (machine->inspect(text, library)) {
       give_back(std::move(machine));
     } else {
-      library = {.error = "ERR the library takes too long to be loaded", .functions = {}};
+      library = {.error = "ERR FUNCTION LOAD timeout: the library takes too long to be loaded",
+                 .functions = {}};
     }
     return library;
   }

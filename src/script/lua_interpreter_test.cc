@@ -26,6 +26,7 @@ class Echo final : public port::ScriptHost {
       reply += "-ERR failed\r\n";
     }
   }
+  bool may_call(std::span<const base::ByteView> /*words*/) override { return true; }
   bool knows(std::span<const base::ByteView> words) override { return words[0] == "ECHO"; }
 
   std::vector<std::vector<std::string>> calls;
@@ -369,7 +370,8 @@ TEST_F(Libraries, MistakesAreNamed) {
             registering + "unknown flag given");
   EXPECT_EQ(refusal("redis.call('ECHO', 'x')"),
             registering + "a library can call commands from its functions only");
-  EXPECT_EQ(refusal("while true do end"), "ERR the library takes too long to be loaded");
+  EXPECT_EQ(refusal("while true do end"),
+            "ERR FUNCTION LOAD timeout: the library takes too long to be loaded");
   EXPECT_EQ(refusal("redis.register_function('a', function() end)"), "");
 }
 

@@ -17,6 +17,7 @@ class NoCommands final : public port::ScriptHost {
             std::string& reply) override {
     reply += "-ERR none\r\n";
   }
+  bool may_call(std::span<const base::ByteView> /*words*/) override { return true; }
   bool knows(std::span<const base::ByteView> /*words*/) override { return false; }
 };
 

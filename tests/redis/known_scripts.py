@@ -156,3 +156,16 @@ FUNCTIONS = [
     "flags={'b'}}",
     "#!lua name=a\nredis.register_function{function_name='a', callback=function() end, flags=5}",
     "#!lua name=a\nfor i = 1, 2 do redis.register_function('a', function() end) end")]
+
+# Letters in any case, quotation marks, lines that end as on Windows.
+READER = ("redis.register_function{function_name='Read', callback=function() return 7 end, "
+          "flags={'no-writes'}}")
+FUNCTIONS += [("FUNCTION", "LOAD", "REPLACE", header + READER) for header in (
+    "#!LUA name=r\n", "#!lua name=r\r\n", "#!lua\tNAME=\"r\"\n", "#!lua name=r name=s\n")] + [
+    ("FCALL_RO", "Read", 0), ("FCALL_RO", "rEAD", 0), ("FCALL", "read", 0),
+    ("FUNCTION", "LOAD", "#!lua name=s\nredis.register_function('READ', function() end)"),
+    ("FUNCTION", "FLUSH", "SYNC", "x"), ("FUNCTION", "RESTORE", "a", "b", "c"),
+    ("EVAL", "#!lua flags=no-writes\r\nreturn 1", 0),
+    ("EVAL", "local a = {} for i = 1, 7999 do a[i] = i end "
+     "return redis.call('RPUSH', 'many', unpack(a))", 0),
+    ("EVAL_RO", "return redis.call('PUBLISH', 'c', 'm')", 0)]

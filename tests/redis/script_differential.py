@@ -110,6 +110,23 @@ def run_known(comparison):
         comparison.ask("single", "EVAL", text, 0)
     for words in FUNCTIONS:
         comparison.ask("function", *words)
+    exchange_libraries(comparison)
+    for text in ("return redis.call('TYPE', 'jobs')", "return redis.call('DEL', 'jobs')"):
+        digest = hashlib.sha1(text.encode()).hexdigest()
+        for words in (("SCRIPT", "LOAD", text), ("SCRIPT", "EXISTS", digest, "none"),
+                      ("EVALSHA_RO", digest, 0), ("EVAL_RO", text, 0), ("SCRIPT", "FLUSH"),
+                      ("SCRIPT", "EXISTS", digest), ("EVALSHA_RO", digest, 0)):
+            comparison.ask("read-only", *words)
+
+
+def exchange_libraries(comparison):
+    """Dumps differ in their bytes, so both restore that of each."""
+    for server in (comparison.ours, comparison.redis):
+        dump = server.ask("FUNCTION", "DUMP")
+        comparison.covered.note([b"function", b"dump"], dump)
+        for words in (("FLUSH",), ("RESTORE", dump.content), ("STATS",),
+                      ("LIST", "LIBRARYNAME", "r", "WITHCODE")):
+            comparison.ask("exchange", "FUNCTION", *words)
 
 
 def run_random(comparison, seed, count):

@@ -155,5 +155,17 @@ TEST_F(Clients, MessagesComeWithoutReplies) {
   EXPECT_EQ(client->command("PING"), "+PONG\r\n");
 }
 
+TEST(PausedWrites, LetScriptsPassThatCannotWrite) {
+  testing::World world;
+  const auto client = world.connect();
+  client->command("CLIENT PAUSE 100000 WRITE");
+  const std::string text = "#!lua flags=no-writes\nreturn 1";
+  EXPECT_EQ(client->command({"EVAL_RO", "return 1", "0"}), ":1\r\n");
+  client->command("MULTI");
+  client->command({"EVAL", text, "0"});
+  EXPECT_EQ(client->command("EXEC"), "*1\r\n:1\r\n");
+  EXPECT_EQ(client->command({"EVAL", "return 1", "0"}), "");
+}
+
 }  // namespace
 }  // namespace ostraka::gateway::resp

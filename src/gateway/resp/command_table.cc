@@ -126,7 +126,7 @@ bool is_in_category(const CommandSpec& spec, std::string_view category) {
     return !has_flag(spec, "fast");
   }
   if (category == "@read") {
-    return has_flag(spec, "readonly");
+    return has_flag(spec, "readonly") && spec.group != "scripting";
   }
   if (category == "@write") {
     return has_flag(spec, "write");
@@ -143,7 +143,7 @@ bool is_in_category(const CommandSpec& spec, std::string_view category) {
   }
   for (const TypeGroup& type : kTypeGroups) {
     if (category == type.category) {
-      return spec.group == type.group;
+      return spec.group == type.group && spec.id != CommandId::pubsub_help;
     }
   }
   const bool sorts = spec.id == CommandId::sort || spec.id == CommandId::sort_ro;

@@ -91,5 +91,21 @@ TEST_F(KeyEvents, TheSettingHasRedisLetters) {
   EXPECT_EQ(letters_of(*parse_event_classes("KEg$lshzxetd")), "AKE");
 }
 
+TEST(StoredOver, AKeyIsNotNewAgain) {
+  testing::World world;
+  const auto writer = world.connect();
+  const auto listener = world.connect();
+  writer->command("GEOADD from 1 1 7");
+  writer->command("CONFIG SET notify-keyspace-events En");
+  listener->command("SUBSCRIBE __keyevent@0__:new");
+  for (const char* storing : {"SORT from STORE to", "GEORADIUS from 1 1 1 km STORE to"}) {
+    writer->command("DEL to");
+    writer->command(storing);
+    EXPECT_NE(listener->take(), "");
+    writer->command(storing);
+    EXPECT_EQ(listener->take(), "");
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::gateway::resp

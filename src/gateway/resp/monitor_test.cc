@@ -83,7 +83,7 @@ TEST_F(Monitor, AWatcherOnlyWatches) {
   EXPECT_EQ(watcher->command("SET k v"), "-ERR Replica can't interact with the keyspace\r\n");
   EXPECT_TRUE(watcher->command("PING").ends_with("+PONG\r\n"));
   EXPECT_NE(client->command("CLIENT LIST ID 2").find(" flags=O "), std::string::npos);
-  EXPECT_TRUE(watcher->command("RESET").ends_with("+RESET\r\n"));
+  EXPECT_EQ(watcher->command("RESET"), "+RESET\r\n");
   client->command("PING");
   EXPECT_EQ(watcher->take(), "");
   EXPECT_EQ(watcher->command("GET k"), "$-1\r\n");

@@ -210,14 +210,14 @@ class ScriptRunner::Run final : public port::ScriptRun {
                 .form = request_->protocol == codec::RespProtocol::resp3 ? port::ReplyForm::resp3
                                                                          : port::ReplyForm::resp2};
     if (step.is_function) {
-      const std::string error = client_.find_function(step, library_);
+      const std::string error = client_.find_function(step, library_, function_);
       if (!error.empty()) {
         codec::RespWriter(reply, request_->protocol).error(error);
         return false;
       }
       program_.text = body_of(library_.code);
       program_.digest = library_.digest;
-      program_.function = step.text;
+      program_.function = function_;
     }
     running_ = shared_.interpreter.begin(program_, client_);
     return true;
@@ -229,8 +229,9 @@ class ScriptRunner::Run final : public port::ScriptRun {
   port::ScriptState& state_;
   ScriptClient client_;
   port::ScriptProgram program_;
-  Library library_;     // of the function that runs
-  std::size_t at_ = 0;  // the step that runs
+  Library library_;       // of the function that runs
+  std::string function_;  // its name there
+  std::size_t at_ = 0;    // the step that runs
   std::string answer_;
   std::unique_ptr<port::ScriptRun> running_;  // last: it uses the others
 };

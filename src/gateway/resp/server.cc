@@ -175,6 +175,11 @@ class Server::Impl final : public ConnectionOwner {
       return;
     }
     const base::Instant now = context_.executor.now();
+    // Not within CONFIG SET: its client would be told in the middle of a reply.
+    if (std::exchange(tracked_keys_max_, context_.options.tracked_keys_max) !=
+        context_.options.tracked_keys_max) {
+      context_.tracking.shrink_to(tracked_keys_max_);
+    }
     each_connection([now](Connection& connection) { connection.check_time(now); });
     if (!connections_.empty()) {
       timer_->arm(now + kCheckInterval);
@@ -192,6 +197,7 @@ class Server::Impl final : public ConnectionOwner {
   std::vector<std::unique_ptr<port::Listener>> listeners_;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
   std::uint64_t last_id_ = 0;
+  std::size_t tracked_keys_max_ = context_.options.tracked_keys_max;  // at the last look
   port::Closure on_drained_;
   base::Instant drain_until_;
   base::Instant grace_until_;

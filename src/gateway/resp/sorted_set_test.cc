@@ -120,5 +120,23 @@ TEST_F(SortedSetCommands, KeysOfOneCommandLieTogether) {
          "-ERR Invalid arguments specified for command\r\n"}});
 }
 
+TEST(RangesByName, ReachOverScoresThatRiseWithTheNames) {
+  testing::World world;
+  const auto client = world.connect();
+  for (const std::string last : {"109", "999"}) {
+    client->command(
+        {"EVAL", "for i = 100, ARGV[1] do redis.call('ZADD', 'z', i - i % 2, i) end", "0", last});
+    EXPECT_EQ(testing::strings_of(client->command("ZRANGEBYLEX z (102 [105")),
+              testing::split("103 104 105"));
+    EXPECT_EQ(testing::strings_of(client->command("ZREVRANGEBYLEX z (105 - LIMIT 1 2")),
+              testing::split("103 102"));
+    EXPECT_EQ(client->command("ZLEXCOUNT z - +"), client->command("ZCARD z"));
+    for (const std::string none : {"[a +", "- (100", "+ -", "[105 [103", "(103 (104"}) {
+      EXPECT_EQ(client->command("ZLEXCOUNT z " + none), ":0\r\n") << none;
+    }
+    EXPECT_EQ(client->command("ZREMRANGEBYLEX z [101 (104"), ":3\r\n");
+  }
+}
+
 }  // namespace
 }  // namespace ostraka::gateway::resp

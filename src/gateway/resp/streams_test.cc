@@ -109,6 +109,15 @@ TEST_F(Streams, WhoWaitsInVainIsTold) {
   EXPECT_EQ(world_.router.waiters(), 0U);
 }
 
+TEST_F(Streams, WhoWaitsInADatabaseThatIsEmptiedIsTold) {
+  for (const char* emptying : {"FLUSHDB", "FLUSHALL", "SWAPDB 0 1"}) {
+    client_->command("XGROUP CREATE s g $ MKSTREAM");
+    block(*client_, "XREADGROUP GROUP g a BLOCK 0 STREAMS s >");
+    third_->command(emptying);
+    EXPECT_EQ(later(*client_), "-UNBLOCKED the stream key no longer exists\r\n") << emptying;
+  }
+}
+
 TEST_F(Streams, ATransactionNeverWaits) {
   client_->command("XGROUP CREATE s g $ MKSTREAM");
   client_->command("MULTI");

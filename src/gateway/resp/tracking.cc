@@ -41,6 +41,10 @@ void Tracking::remember(std::uint64_t number, base::ByteView key, std::size_t ke
     ++items_;
     bytes_ += sizeof(number);
   }
+  shrink_to(keys_max);
+}
+
+void Tracking::shrink_to(std::size_t keys_max) {
   while ((keys_max != 0 && table_.size() > keys_max) || bytes_ > kBytesMax) {
     drop(entries_.begin(), 0);
   }

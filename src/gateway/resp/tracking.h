@@ -59,6 +59,8 @@ class Tracking {
   void remove(std::uint64_t number);
   // It has read the key, or is about to.
   void remember(std::uint64_t number, base::ByteView key, std::size_t keys_max);
+  // The oldest keys beyond so many are called stale; 0: as many as have room.
+  void shrink_to(std::size_t keys_max);
   // It is told otherwise that its copy is stale. False: it had none.
   bool forget(std::uint64_t number, base::ByteView key);
   void add_prefix(std::uint64_t number, base::ByteView prefix);

@@ -53,6 +53,14 @@ TEST_F(Tracked, AClientIsToldOnceOfEachKeyThatItHasRead) {
   EXPECT_EQ(told("SET k 1"), "");
 }
 
+TEST_F(Tracked, ALowerBoundCallsTheOldestKeysStale) {
+  reader->command("CLIENT TRACKING on");
+  reader->command("MGET a b c");
+  writer->command("CONFIG SET tracking-table-max-keys 1");
+  world.run(base::Duration::seconds(1));
+  EXPECT_EQ(reader->take(), stale("a") + stale("b"));
+}
+
 TEST_F(Tracked, AKeyThatExpiresIsStale) {
   writer->command("SET k 1 PX 100");
   reader->command("CLIENT TRACKING on");

@@ -255,5 +255,17 @@ TEST_F(UsersTest, AreShownAsRedisShowsThem) {
   EXPECT_TRUE(app->is_closed());
 }
 
+TEST(UsersOfScripts, AreToldWhatTheyMayCall) {
+  const Options options;
+  ASSERT_TRUE(options.users->load("user default on nopass ~a +eval +get"));
+  World world(options);
+  EXPECT_EQ(world.connect()->command(
+                {"EVAL",
+                 "local may = redis.acl_check_cmd "
+                 "return {may('get', 'a'), may('get', 'b'), may('del', 'a'), may('get')}",
+                 "0"}),
+            "*4\r\n:1\r\n$-1\r\n$-1\r\n:1\r\n");
+}
+
 }  // namespace
 }  // namespace ostraka::gateway::resp

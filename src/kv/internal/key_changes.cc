@@ -75,6 +75,9 @@ void KeyChanges::end_operation(const Operation& operation) {
       name_events(operation);
     }
   }
+  has_cleared_ = operation.code == OpCode::remove &&
+                 codec::reason_of(operation) == codec::Reason::part_of_another &&
+                 !touched_.empty() && touched_.front().before == Before::live;
   touched_.clear();
   expired_fields_ = false;
   past_deadline_ = false;
@@ -116,7 +119,11 @@ void KeyChanges::name_events(const Operation& operation) {
     if (touched.before == Before::emptied) {
       add_event(keyspace, key_of(touched), EventKind::generic, kRemoved);
     }
-    const bool is_new = touched.before != Before::live || makes_anew(operation.code);
+    // Of RESTORE Redis tells that the key is new, of what SORT and GEOSEARCH store it does not.
+    const codec::Reason reason = codec::reason_of(operation);
+    const bool replaces =
+        has_cleared_ && reason != codec::Reason::itself && reason != codec::Reason::restore;
+    const bool is_new = (touched.before != Before::live && !replaces) || makes_anew(operation.code);
     if (touched.is_there && is_new) {
       add_event(keyspace, key_of(touched), EventKind::created, kCreated);
     }

@@ -92,6 +92,7 @@ class KeyChanges {
   bool all_changed_ = false;
   bool trimmed_ = false;
   bool expired_fields_ = false;
+  bool has_cleared_ = false;  // the last operation removed a key for the next one to fill
   bool past_deadline_ = false;
   bool is_repeated_ = false;  // the command was told before
   std::uint64_t version_ = 0;

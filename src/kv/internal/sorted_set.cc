@@ -122,6 +122,27 @@ Stretch SortedSet::by_index(std::int64_t first, std::int64_t last) const {
   return stretch;
 }
 
+// Redis promises nothing when scores differ, but finds the names if they rise with them, and all
+// members between - and +. Programs rely on both.
+base::Result<std::string> SortedSet::place_of_name(base::ByteView name) const {
+  std::string place;
+  for (std::uint64_t first = 0, end = size(); first < end;) {
+    const std::uint64_t middle = first + (end - first) / 2;
+    OSTRAKA_ASSIGN(const std::optional<std::string> key, ranks_.key_at(middle));
+    if (!key.has_value() || key->size() < codec::kScoreBytes) {
+      return base::fail(base::ErrorCode::corruption, "order of a sorted set");
+    }
+    if (base::ByteView(*key).substr(codec::kScoreBytes) < name) {
+      first = middle + 1;
+      place = behind(*key);
+    } else {
+      end = middle;
+      place = *key;
+    }
+  }
+  return place;
+}
+
 base::Result<Stretch> SortedSet::between(const Operation& range) const {
   Stretch stretch;
   codec::ListReader bounds(range.value);
@@ -137,9 +158,16 @@ base::Result<Stretch> SortedSet::between(const Operation& range) const {
       return base::fail(base::ErrorCode::corruption, "order of a sorted set");
     }
     const base::ByteView score = first.key().substr(0, codec::kScoreBytes);
-    stretch.lower = std::string(score).append(lower);
-    stretch.upper = has_upper ? std::string(score).append(upper)
-                              : codec::score_bound(codec::decode_score(score), true);
+    const std::string higher = codec::score_bound(codec::decode_score(score), true);
+    const ElementWalk others(collection_, Part::order, Direction::forward, higher);
+    OSTRAKA_TRY(others.status());
+    if (others.valid()) {
+      OSTRAKA_ASSIGN(stretch.lower, place_of_name(lower));
+      OSTRAKA_ASSIGN(stretch.upper, has_upper ? place_of_name(upper) : std::string());
+    } else {
+      stretch.lower = std::string(score).append(lower);
+      stretch.upper = has_upper ? std::string(score).append(upper) : higher;
+    }
   }
   const bool is_empty = !stretch.upper.empty() && stretch.lower >= stretch.upper;
   stretch.count = is_empty ? 0 : kAll;

@@ -62,6 +62,8 @@ class SortedSet {
   // Before each change.
   [[nodiscard]] base::Status forget_counts();
   [[nodiscard]] Stretch by_index(std::int64_t first, std::int64_t last) const;
+  // Where in the order the names that are not below this one begin, by bisection.
+  [[nodiscard]] base::Result<std::string> place_of_name(base::ByteView name) const;
   // All between the bounds.
   [[nodiscard]] base::Result<Stretch> between(const codec::Operation& range) const;
   [[nodiscard]] base::Status pass_over(std::uint64_t members, Stretch& stretch) const;

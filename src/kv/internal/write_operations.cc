@@ -244,6 +244,7 @@ void Operations::flush_keyspace(const Operation& operation, Writer& out) {
   } else {
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.batch);
   }
+  state_.awaited.note_all();  // consumers of its streams wait in vain
   state_.changes.note_all();
   out.ok();
 }

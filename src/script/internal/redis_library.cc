@@ -77,6 +77,7 @@ bool call_command(lua_State* lua) {
   }
   machine.reply.clear();
   machine.host().call(machine.words, machine.call_form, machine.reply);
+  lua_settop(lua, 0);  // the words may have filled the stack
   const bool failed = machine.reply.starts_with('-');
   push_reply(lua, machine.reply, machine.call_form);
   const std::size_t size = machine.reply.size();
@@ -217,7 +218,7 @@ int redis_acl_check_cmd(lua_State* lua) {
   if (!machine.host().knows(machine.words)) {
     return raise(lua, "Invalid command passed to redis.acl_check_cmd()");
   }
-  lua_pushboolean(lua, 1);
+  lua_pushboolean(lua, machine.host().may_call(machine.words) ? 1 : 0);
   return 1;
 }
 

@@ -1,6 +1,8 @@
 #include "gateway/resp/internal/function_store.h"
 
 #include "base/sha1.h"
+#include "gateway/resp/command_table.h"
+#include "gateway/resp/internal/script_header.h"
 #include "gateway/resp/internal/script_texts.h"
 
 #include <algorithm>
@@ -26,25 +28,23 @@ ReadLibrary read_name(base::ByteView code) {
   if (!code.starts_with("#!")) {
     return refuse("ERR Missing library metadata");
   }
-  const base::ByteView line = code.substr(2, code.find('\n') - 2);
-  std::size_t at = std::min(line.find(' '), line.size());
-  if (line.substr(0, at) != "lua") {
-    return refuse("ERR Engine '" + std::string(line.substr(0, std::min<std::size_t>(at, 64))) +
-                  "' not found");
+  const std::vector<std::string> words = words_of_header(code);
+  if (!equals_ignoring_case(words.front(), "#!lua")) {
+    return refuse("ERR Engine '" + words.front().substr(2, 64) + "' not found");
   }
   ReadLibrary read;
-  while (at < line.size()) {
-    const std::size_t end = std::min(line.find(' ', at + 1), line.size());
-    const base::ByteView option = line.substr(at + 1, end - at - 1);
-    at = end;
-    if (option.starts_with("name=")) {
+  for (const base::ByteView option : std::span(words).subspan(1)) {
+    if (equals_ignoring_case(option.substr(0, 5), "name=")) {
+      if (!read.name.empty()) {
+        return refuse("ERR Invalid metadata value, name argument was given multiple times");
+      }
       read.name = option.substr(5);
       if (!is_name(read.name)) {
         return refuse(
             "ERR Library names can only contain letters, numbers, or underscores(_) and "
             "must be at least one character long");
       }
-    } else if (!option.empty()) {
+    } else {
       return refuse("ERR Invalid metadata value given: " + std::string(option.substr(0, 64)));
     }
   }
@@ -147,8 +147,9 @@ std::string put_library(ReadLibrary read, Libraries& libraries) {
     }
     bytes += library.code.size();
     for (const port::ScriptFunction& function : read.library.functions) {
-      if (std::ranges::find(library.functions, function.name, &port::ScriptFunction::name) !=
-          library.functions.end()) {
+      if (std::ranges::any_of(library.functions, [&function](const port::ScriptFunction& other) {
+            return equals_ignoring_case(other.name, function.name);
+          })) {
         return "ERR Function " + function.name + " already exists";
       }
     }

@@ -184,7 +184,7 @@ class RestoreJob final : public LibrariesJob {
 
   std::string read_words(JobContext& context, Arguments words) override {
     if (words.size() > 4) {
-      return std::string(text::kSyntax);
+      return wrong_subcommand(words);
     }
     if (words.size() == 4 && equals_ignoring_case(words[3], "replace")) {
       policy_ = Policy::replace;
@@ -323,9 +323,11 @@ class DumpJob final : public LibrariesJob {
 
 class FlushJob final : public LibrariesJob {
   std::string read_words(JobContext& /*context*/, Arguments words) override {
-    const bool fits =
-        words.size() == 2 || (words.size() == 3 && (equals_ignoring_case(words[2], "sync") ||
-                                                    equals_ignoring_case(words[2], "async")));
+    if (words.size() > 3) {
+      return wrong_subcommand(words);
+    }
+    const bool fits = words.size() == 2 || equals_ignoring_case(words[2], "sync") ||
+                      equals_ignoring_case(words[2], "async");
     return fits ? "" : "ERR FUNCTION FLUSH only supports SYNC|ASYNC option";
   }
   std::string change(JobContext& /*context*/, Libraries& libraries) override {

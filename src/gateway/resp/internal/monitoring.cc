@@ -21,6 +21,9 @@ bool Connection::show(const CommandSpec& spec, Arguments words) {
     reject(&spec, "ERR Replica can't interact with the keyspace");
     return false;
   }
+  if (spec.id == CommandId::reset) {
+    server_.monitors.remove(client_);  // it expects the reply, not a line
+  }
   const base::WallTime now = server_.executor.wall_now();
   std::uint32_t database = client_.database.number;
   if (spec.id == CommandId::exec && !client_.transaction.dirty) {

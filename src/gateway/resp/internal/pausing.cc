@@ -1,10 +1,27 @@
 // What a connection does while commands are not begun: CLIENT PAUSE.
 #include "gateway/resp/internal/connection.h"
 #include "gateway/resp/internal/publishing.h"
+#include "gateway/resp/internal/script_header.h"
 
 #include <algorithm>
 
 namespace ostraka::gateway::resp {
+namespace {
+
+// Flags of functions, and of scripts that this node has not seen, are known only where they run.
+template <typename Words>
+bool may_have_effects(const ServerContext& server, CommandId id, const Words& words) {
+  if (id == CommandId::eval) {
+    return words[1].size() > kScriptBytesMax || !read_script_header(words[1]).no_writes;
+  }
+  if (id == CommandId::evalsha) {
+    const std::string* const text = server.scripts.find(words[1]);
+    return text == nullptr || !read_script_header(*text).no_writes;
+  }
+  return runs_script(id) ? id == CommandId::fcall : has_effects(id);
+}
+
+}  // namespace
 
 // What is refused anyway is refused at once.
 bool Connection::is_held(Arguments words) const {
@@ -15,9 +32,10 @@ bool Connection::is_held(Arguments words) const {
   }
   const auto& queue = client_.transaction.queue;
   const bool writes =
-      has_effects(spec->id) ||
-      (spec->id == CommandId::exec &&
-       std::ranges::any_of(queue, [](const auto& queued) { return has_effects(queued.id); }));
+      may_have_effects(server_, spec->id, words) ||
+      (spec->id == CommandId::exec && std::ranges::any_of(queue, [this](const auto& queued) {
+         return may_have_effects(server_, queued.id, queued.words);
+       }));
   return server_.pause.holds(writes);
 }
 

@@ -40,6 +40,15 @@ bool ScriptClient::knows(std::span<const base::ByteView> words) {
   return find_called(words) != nullptr;
 }
 
+bool ScriptClient::may_call(std::span<const base::ByteView> words) {
+  if (user_ == nullptr) {
+    return true;
+  }
+  const CommandSpec& spec = *find_called(words);
+  return arity_matches(spec, words.size()) ? !missing_right(*user_, spec, words).any
+                                           : user_->may_run(spec.id);
+}
+
 void ScriptClient::call(std::span<const base::ByteView> words, port::ReplyForm form,
                         std::string& out) {
   client_.protocol =
@@ -52,7 +61,7 @@ void ScriptClient::call(std::span<const base::ByteView> words, port::ReplyForm f
     reply.error(kArity);
   } else if (has_flag(*spec, "noscript")) {
     reply.error(kNotAllowed);
-  } else if (is_read_only_ && is_write(spec->id)) {
+  } else if (is_read_only_ && (is_write(spec->id) || publishes(spec->id))) {
     reply.error(kReadOnly);
   } else if (handler_of(spec->id).blocks_with != nullptr &&
              handler_of(spec->id).blocks_with(words)) {
@@ -94,8 +103,42 @@ std::optional<std::string> ScriptClient::find_row(const std::string& key) {
              : std::nullopt;
 }
 
-std::string ScriptClient::find_function(const ScriptStep& step, Library& library) {
-  const std::optional<std::string> name = find_row(function_key(step.text));
+// Rows have names as they were registered, so one in other letters has to be looked for.
+std::optional<std::string> ScriptClient::find_in_any_case(std::string& function) {
+  constexpr std::int64_t kRowsPerCall = 1000;
+  std::string unused;
+  codec::RespWriter reply(unused, codec::RespProtocol::resp2);
+  for (std::string from = function_key({}); !from.empty();) {
+    builder_.add({.code = codec::OpCode::scan,
+                  .keyspace = kFunctionKeyspace,
+                  .number = kRowsPerCall,
+                  .key = from,
+                  .key2 = function_key("\xff")});
+    if (!ask(results_, reply)) {
+      break;
+    }
+    codec::ResultReader reader(results_);
+    codec::ResultValue value;
+    codec::ResultValue next;
+    const bool is_page = reader.take(value) && reader.take(next) && reader.take(value);
+    while (is_page && reader.take(value)) {
+      if (equals_ignoring_case(value.bytes.substr(1), function)) {
+        function = value.bytes.substr(1);
+        return find_row(function_key(function));
+      }
+    }
+    from = next.bytes;
+  }
+  return std::nullopt;
+}
+
+std::string ScriptClient::find_function(const ScriptStep& step, Library& library,
+                                        std::string& registered) {
+  registered = step.text;
+  std::optional<std::string> name = find_row(function_key(registered));
+  if (!name) {
+    name = find_in_any_case(registered);
+  }
   const std::optional<std::string> row = name ? find_row(library_key(*name)) : std::nullopt;
   std::optional<Library> found = row ? decode_library(*row) : std::nullopt;
   if (!found) {
@@ -103,7 +146,7 @@ std::string ScriptClient::find_function(const ScriptStep& step, Library& library
   }
   library = std::move(*found);
   const auto function =
-      std::ranges::find(library.functions, step.text, &port::ScriptFunction::name);
+      std::ranges::find(library.functions, registered, &port::ScriptFunction::name);
   const bool no_writes = function != library.functions.end() &&
                          std::ranges::find(function->flags, "no-writes") != function->flags.end();
   if (step.is_read_only && !no_writes) {

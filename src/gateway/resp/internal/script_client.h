@@ -33,13 +33,15 @@ class ScriptClient final : public port::ScriptHost {
   // port::ScriptHost
   void call(std::span<const base::ByteView> words, port::ReplyForm form,
             std::string& reply) override;
+  bool may_call(std::span<const base::ByteView> words) override;
   bool knows(std::span<const base::ByteView> words) override;
 
   // A command of a transaction: errors are those that a connection would give.
   void run(const ScriptStep& command, codec::RespProtocol protocol, std::string& reply);
   // The library of a function; an error reply, or nothing. Whether the step must not write follows
   // from it too.
-  [[nodiscard]] std::string find_function(const ScriptStep& step, Library& library);
+  [[nodiscard]] std::string find_function(const ScriptStep& step, Library& library,
+                                          std::string& registered);
   // Whether a watched key is as it was. Errors: of the state.
   [[nodiscard]] base::Result<bool> is_unchanged(const ScriptWatch& watched);
   // Why the state can't go on; then nothing that the script did counts.
@@ -56,6 +58,8 @@ class ScriptClient final : public port::ScriptHost {
   void execute_job(Job& job, Arguments words, codec::RespWriter& reply);
   // A row of the home shard; none: it is not there, or the state has failed.
   [[nodiscard]] std::optional<std::string> find_row(const std::string& key);
+  // The name of its library; `function` becomes what it was registered as.
+  [[nodiscard]] std::optional<std::string> find_in_any_case(std::string& function);
   // False: failed, answered.
   [[nodiscard]] bool ask(std::string& results, codec::RespWriter& reply);
 

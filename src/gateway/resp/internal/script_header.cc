@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -40,6 +41,30 @@ void read_flags(base::ByteView flags, ScriptHeader& header) {
 
 }  // namespace
 
+std::vector<std::string> words_of_header(base::ByteView text) {
+  std::vector<std::string> words;
+  bool is_in_word = false;
+  char quote = 0;
+  for (const char c : text.substr(0, text.find('\n'))) {
+    if (quote == 0 && (c == ' ' || c == '\t' || c == '\r')) {
+      is_in_word = false;
+      continue;
+    }
+    if (!std::exchange(is_in_word, true)) {
+      words.emplace_back();
+    }
+    if (quote == 0 ? c == '"' || c == '\'' : c == quote) {
+      quote = quote == 0 ? c : '\0';
+    } else {
+      words.back().push_back(c);
+    }
+  }
+  if (quote != 0) {
+    words.back().push_back(quote);  // no word with it is taken
+  }
+  return words;
+}
+
 ScriptHeader read_script_header(base::ByteView text) {
   ScriptHeader header{.body = text};
   if (!text.starts_with("#!")) {
@@ -51,17 +76,17 @@ ScriptHeader read_script_header(base::ByteView text) {
     return header;
   }
   header.body = text.substr(end);
-  base::ByteView line = text.substr(0, end);
-  const base::ByteView language = take_until(line, ' ');
+  const std::vector<std::string> words = words_of_header(text);
+  const base::ByteView language = words.front();
   if (language != "#!lua") {
     header.error = with_word("ERR Unexpected engine in script shebang: ", language);
     return header;
   }
-  while (header.error.empty() && !line.empty()) {
-    const base::ByteView option = take_until(line, ' ');
+  for (std::size_t i = 1; i < words.size() && header.error.empty(); ++i) {
+    const base::ByteView option = words[i];
     if (option.starts_with("flags=")) {
       read_flags(option.substr(6), header);
-    } else if (!option.empty()) {
+    } else {
       header.error = with_word("ERR Unknown lua shebang option: ", option);
     }
   }

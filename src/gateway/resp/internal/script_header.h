@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 
 #include <string>
+#include <vector>
 
 namespace ostraka::gateway::resp {
 
@@ -13,6 +14,9 @@ struct ScriptHeader {
   bool no_cluster = false;  // flag no-cluster
   std::string error = {};   // empty: it is fine
 };
+
+// Of the first line, for libraries too: parted by any white space, without quotation marks.
+[[nodiscard]] std::vector<std::string> words_of_header(base::ByteView text);
 
 // The view is one into `text`.
 [[nodiscard]] ScriptHeader read_script_header(base::ByteView text);
