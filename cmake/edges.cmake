@@ -69,7 +69,7 @@ ostraka_edges(script 2 base port codec)
 ostraka_edges(wal 3a base model port codec protocol/core)
 ostraka_edges(peer 3a base model port codec protocol/core)
 ostraka_edges(versioned 3a base model port protocol/core codec)
-ostraka_edges(kv 3a base model port protocol/core codec versioned)
+ostraka_edges(kv 3a base model port protocol/core codec rdb versioned)
 ostraka_edges(replica 3b base model port codec protocol/core protocol/clock kv)
 ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
               protocol/engines replica wal peer versioned kv)

@@ -42,6 +42,7 @@ ostraka_module(
     internal/state_hash.cc
     internal/transfer_operations.cc
     internal/trial_layer.cc
+    internal/value_dump.cc
     internal/lifetime.cc
     internal/list.cc
     internal/list_operations.cc
@@ -50,6 +51,7 @@ ostraka_module(
     internal/live_members.cc
     internal/stream.cc
     internal/stream_claims.cc
+    internal/stream_dump.cc
     internal/stream_group.cc
     internal/stream_group_operations.cc
     internal/stream_info.cc
@@ -57,9 +59,11 @@ ostraka_module(
     internal/stream_reads.cc
     internal/write_operations.cc
     key_count.cc
+    dump.cc
     state_machine.cc
   HEADERS
     key_count.h
+    dump.h
     key_watcher.h
     state_machine.h
     trial.h
@@ -69,6 +73,7 @@ ostraka_module(
     internal/bit_operations.h
     internal/bits.h
     internal/shard_state.h
+    internal/snapshot_engine.h
     internal/collection.h
     internal/collection_operations.h
     internal/cursor.h
@@ -108,7 +113,8 @@ ostraka_module(
     internal/stream_group.h
     internal/stream_operations.h
     internal/trial_layer.h
-  DEPS base model port protocol/core codec versioned
+    internal/value_dump.h
+  DEPS base model port protocol/core codec rdb versioned
   TESTS
     allocation_test.cc
     awaited_keys_test.cc

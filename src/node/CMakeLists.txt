@@ -19,6 +19,7 @@ ostraka_module(
     internal/forming.cc
     internal/frozen_shards.cc
     internal/greeting.cc
+    internal/home_dump.cc
     internal/http_routes.cc
     internal/joining.cc
     internal/keyspace_definition.cc
@@ -76,6 +77,7 @@ ostraka_module(
     internal/forming.h
     internal/frozen_shards.h
     internal/greeting.h
+    internal/home_dump.h
     internal/http_routes.h
     internal/joining.h
     internal/json_fields.h

@@ -198,10 +198,16 @@ base::Status FileWriter::begin() {
   std::string head(kMagic);
   head += std::string(kVersionDigits - std::to_string(kVersion).size(), '0');
   head += std::to_string(kVersion);
-  base::Writer(head).u8(kNote);
-  append_string("redis-ver", head);
-  append_string("7.0.0", head);
-  return write(head);
+  OSTRAKA_TRY(write(head));
+  return add_note("redis-ver", "7.0.0");
+}
+
+base::Status FileWriter::add_note(base::ByteView name, base::ByteView value) {
+  OSTRAKA_TRY(begin());
+  std::string note(1, static_cast<char>(kNote));
+  append_string(name, note);
+  append_string(value, note);
+  return write(note);
 }
 
 base::Status FileWriter::add_key(const Piece& key) {

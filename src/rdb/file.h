@@ -62,6 +62,10 @@ class FileWriter {
 
   // Keys of a database one after the other, databases in any order.
   [[nodiscard]] base::Status add_key(const Piece& key);
+  // More of the last key's value.
+  [[nodiscard]] base::Status add_to_value(base::ByteView bytes) { return write(bytes); }
+  // Readers pass over names that they do not know.
+  [[nodiscard]] base::Status add_note(base::ByteView name, base::ByteView value);
   [[nodiscard]] base::Status add_library(base::ByteView code);
   [[nodiscard]] base::Status finish();
 

@@ -7,6 +7,7 @@
 #include "codec/stream.h"
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -48,5 +49,27 @@ struct StreamState {
 
 [[nodiscard]] std::string write_stream(const std::vector<StreamEntry>& entries,
                                        const StreamState& state);
+
+// Says where a piece of entries ends.
+class PieceSize {
+ public:
+  [[nodiscard]] bool is_full_with(std::size_t entry_bytes);
+
+ private:
+  std::size_t entries_ = 0;
+  std::size_t bytes_ = 0;
+};
+
+// The parts of what write_stream() gives, in their order, for a stream that is not in memory. In
+// front of the pieces, the groups and the consumers of a group stands their number (append_length).
+// No part writes the lists that its argument has.
+void append_stream_form(std::string& out);
+void append_piece(std::span<const StreamEntry> entries, std::string& out);
+void append_stream_state(std::uint64_t entries, codec::StreamId first, const StreamState& state,
+                         std::string& out);
+void append_group_head(const StreamGroup& group, std::uint64_t pending, std::string& out);
+void append_pending(const PendingEntry& entry, std::string& out);
+// The ids of its pending entries follow (codec::append_stream_id).
+void append_consumer(const Consumer& consumer, std::uint64_t pending, std::string& out);
 
 }  // namespace ostraka::rdb

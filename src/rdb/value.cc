@@ -298,27 +298,56 @@ bool read_value(std::uint8_t form, base::Reader& in, std::size_t bytes_max, Visi
   return ValueReader(in, bytes_max, visitor).read(form);
 }
 
-std::string write_value(DataType type, const std::vector<base::ByteView>& items) {
-  const bool has_scores = type == DataType::sorted_set;
-  const bool has_pairs = has_scores || type == DataType::hash;
-  const std::uint8_t form = has_scores                 ? kSortedSet
-                            : type == DataType::hash   ? kHash
-                            : type == DataType::set    ? kSet
-                            : type == DataType::string ? kString
-                                                       : kList;
-  std::string value(1, static_cast<char>(form));
-  base::Writer out(value);
-  if (type != DataType::string) {
-    append_length(items.size() / (has_pairs ? 2 : 1), value);
+void ValueWriter::begin(std::uint64_t elements, std::string& out) const {
+  base::Writer writer(out);
+  if (earliest_ms != 0) {
+    writer.u8(kHashTimed);
+    writer.i64(earliest_ms);
+  } else {
+    writer.u8(type == DataType::sorted_set ? kSortedSet
+              : type == DataType::hash     ? kHash
+              : type == DataType::set      ? kSet
+              : type == DataType::string   ? kString
+                                           : kList);
   }
-  for (std::size_t i = 0; i < items.size(); ++i) {
-    if (has_scores && i % 2 != 0) {
-      out.u64(std::bit_cast<std::uint64_t>(codec::decode_score(items[i])));
-    } else {
-      append_string(items[i], value);
-    }
+  if (type != DataType::string) {
+    append_length(elements, out);
+  }
+}
+
+void ValueWriter::add(base::ByteView item, base::ByteView value, std::int64_t deadline_ms,
+                      std::string& out) const {
+  if (earliest_ms != 0) {
+    append_length(deadline_ms > 0 ? static_cast<std::uint64_t>(deadline_ms - earliest_ms + 1) : 0,
+                  out);
+  }
+  append_string(item, out);
+  if (type == DataType::hash) {
+    append_string(value, out);
+  } else if (type == DataType::sorted_set) {
+    base::Writer(out).u64(std::bit_cast<std::uint64_t>(codec::decode_score(value)));
+  }
+}
+
+namespace {
+
+std::string write_whole(const ValueWriter& writer, const std::vector<base::ByteView>& items,
+                        const std::vector<std::int64_t>& deadlines) {
+  const std::size_t each =
+      writer.type == DataType::hash || writer.type == DataType::sorted_set ? 2 : 1;
+  std::string value;
+  writer.begin(items.size() / each, value);
+  for (std::size_t i = 0; i < items.size() / each; ++i) {
+    writer.add(items[i * each], items[(i + 1) * each - 1], i < deadlines.size() ? deadlines[i] : 0,
+               value);
   }
   return value;
+}
+
+}  // namespace
+
+std::string write_value(DataType type, const std::vector<base::ByteView>& items) {
+  return write_whole({.type = type}, items, {});
 }
 
 std::string write_hash(const std::vector<base::ByteView>& items,
@@ -327,19 +356,7 @@ std::string write_hash(const std::vector<base::ByteView>& items,
   for (const std::int64_t ms : deadlines) {
     earliest = ms > 0 && (earliest == 0 || ms < earliest) ? ms : earliest;
   }
-  if (earliest == 0) {
-    return write_value(DataType::hash, items);
-  }
-  std::string value(1, static_cast<char>(kHashTimed));
-  base::Writer(value).i64(earliest);
-  append_length(items.size() / 2, value);
-  for (std::size_t i = 0; i < items.size() / 2; ++i) {
-    const bool expires = i < deadlines.size() && deadlines[i] > 0;
-    append_length(expires ? static_cast<std::uint64_t>(deadlines[i] - earliest + 1) : 0, value);
-    append_string(items[2 * i], value);
-    append_string(items[2 * i + 1], value);
-  }
-  return value;
+  return write_whole({.type = DataType::hash, .earliest_ms = earliest}, items, deadlines);
 }
 
 }  // namespace ostraka::rdb

@@ -47,6 +47,18 @@ class Visitor {
 [[nodiscard]] bool read_value(std::uint8_t form, base::Reader& in, std::size_t bytes_max,
                               Visitor& visitor);
 
+// Writes a value of any type but a stream element by element.
+struct ValueWriter {
+  codec::DataType type = codec::DataType::string;
+  std::int64_t earliest_ms = 0;  // of a hash whose fields expire: no deadline is earlier
+
+  // The form, and how many elements follow.
+  void begin(std::uint64_t elements, std::string& out) const;
+  // `value`, that of a field or a score, and `deadline_ms` count where the form has them.
+  void add(base::ByteView item, base::ByteView value, std::int64_t deadline_ms,
+           std::string& out) const;
+};
+
 // Of every type but streams, with its form. Items as a Visitor hears of them.
 [[nodiscard]] std::string write_value(codec::DataType type,
                                       const std::vector<base::ByteView>& items);

@@ -50,13 +50,14 @@ void add_entry(const StreamEntry& first, const StreamEntry& entry, ListpackWrite
 
 // How many entries go into the next piece.
 std::size_t size_of_piece(std::span<const StreamEntry> left) {
-  std::size_t bytes = 0;
+  PieceSize size;
   std::size_t count = 0;
-  while (count < left.size() && count < kEntriesPerPiece && bytes < kBytesPerPiece) {
+  for (bool is_full = false; count < left.size() && !is_full; ++count) {
+    std::size_t bytes = 0;
     for (const std::string& word : left[count].fields) {
       bytes += word.size();
     }
-    ++count;
+    is_full = size.is_full_with(bytes);
   }
   return count;
 }
@@ -83,48 +84,77 @@ void append_id(StreamId id, std::string& out) {
 }
 
 void append_group(const StreamGroup& group, std::string& out) {
-  base::Writer writer(out);
-  append_string(group.name, out);
-  append_id(group.last, out);
-  append_length(static_cast<std::uint64_t>(group.read), out);
-  append_length(group.pending.size(), out);
-  for (const PendingEntry& entry : group.pending) {
-    codec::append_stream_id(out, entry.id);
-    writer.i64(entry.delivered_ms);
-    append_length(entry.times, out);
-  }
+  append_group_head(group, group.pending.size(), out);
   std::vector<std::string> owned(group.consumers.size());
   for (const PendingEntry& entry : group.pending) {
+    append_pending(entry, out);
     codec::append_stream_id(owned[entry.consumer], entry.id);
   }
   append_length(group.consumers.size(), out);
   for (std::size_t i = 0; i < group.consumers.size(); ++i) {
-    append_string(group.consumers[i].name, out);
-    writer.i64(group.consumers[i].seen_ms);
-    append_length(owned[i].size() / codec::kStreamIdBytes, out);
+    append_consumer(group.consumers[i], owned[i].size() / codec::kStreamIdBytes, out);
     out += owned[i];
   }
 }
 
 }  // namespace
 
+bool PieceSize::is_full_with(std::size_t entry_bytes) {
+  bytes_ += entry_bytes;
+  return ++entries_ >= kEntriesPerPiece || bytes_ >= kBytesPerPiece;
+}
+
+void append_stream_form(std::string& out) {
+  out.push_back(static_cast<char>(StreamForm::counting));
+}
+
+void append_piece(std::span<const StreamEntry> entries, std::string& out) {
+  append_string(codec::encode_stream_id(entries.front().id), out);
+  append_string(piece_of(entries), out);
+}
+
+void append_stream_state(std::uint64_t entries, StreamId first, const StreamState& state,
+                         std::string& out) {
+  append_length(entries, out);
+  append_id(state.last, out);
+  append_id(first, out);
+  append_id(state.removed, out);
+  append_length(state.added, out);
+}
+
+void append_group_head(const StreamGroup& group, std::uint64_t pending, std::string& out) {
+  append_string(group.name, out);
+  append_id(group.last, out);
+  append_length(static_cast<std::uint64_t>(group.read), out);
+  append_length(pending, out);
+}
+
+void append_pending(const PendingEntry& entry, std::string& out) {
+  codec::append_stream_id(out, entry.id);
+  base::Writer(out).i64(entry.delivered_ms);
+  append_length(entry.times, out);
+}
+
+void append_consumer(const Consumer& consumer, std::uint64_t pending, std::string& out) {
+  append_string(consumer.name, out);
+  base::Writer(out).i64(consumer.seen_ms);
+  append_length(pending, out);
+}
+
 std::string write_stream(const std::vector<StreamEntry>& entries, const StreamState& state) {
   std::string pieces;
   std::uint64_t count = 0;
   for (std::span<const StreamEntry> left = entries; !left.empty(); ++count) {
     const std::size_t size = size_of_piece(left);
-    append_string(codec::encode_stream_id(left.front().id), pieces);
-    append_string(piece_of(left.first(size)), pieces);
+    append_piece(left.first(size), pieces);
     left = left.subspan(size);
   }
-  std::string out(1, static_cast<char>(StreamForm::counting));
+  std::string out;
+  append_stream_form(out);
   append_length(count, out);
   out += pieces;
-  append_length(entries.size(), out);
-  append_id(state.last, out);
-  append_id(entries.empty() ? StreamId() : entries.front().id, out);
-  append_id(state.removed, out);
-  append_length(state.added, out);
+  append_stream_state(entries.size(), entries.empty() ? StreamId() : entries.front().id, state,
+                      out);
   append_length(state.groups.size(), out);
   for (const StreamGroup& group : state.groups) {
     append_group(group, out);

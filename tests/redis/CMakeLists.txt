@@ -44,12 +44,14 @@ if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
   # Servers in clusters: the harness of the process tests.
   add_test(NAME process.transfer COMMAND ${Python3_EXECUTABLE} transfer.py
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  add_test(NAME process.rdb_stream COMMAND ${Python3_EXECUTABLE} rdb_stream.py
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   foreach(way own redis)
     add_test(NAME process.field_transfer_${way} COMMAND ${Python3_EXECUTABLE} field_transfer.py ${way}
              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   endforeach()
   set_tests_properties(
-    process.transfer process.field_transfer_own process.field_transfer_redis
+    process.transfer process.rdb_stream process.field_transfer_own process.field_transfer_redis
     PROPERTIES LABELS process
                SKIP_RETURN_CODE 77
                TIMEOUT 180

@@ -29,7 +29,7 @@ def command_name(words: list[bytes]) -> bytes:
     return name + b"|" + words[1].lower() if name in CONTAINERS and len(words) > 1 else name
 
 
-def commands_of(test: str) -> list[bytes]:
+def commands_of(test: str, version: tuple[int, ...]) -> list[bytes]:
     found = []
     for row in ROWS:
         name = row["name"]
@@ -38,8 +38,9 @@ def commands_of(test: str) -> list[bytes]:
         if (not has_data or name in EXCUSED or name.endswith("|help") or
                 name.encode() in CONTAINERS or row["summary"].startswith("Refused")):
             continue
-        is_later = tuple(map(int, row["since"].split("."))) >= (7, 2)
-        if test == ("later" if is_later else TESTS_OF_GROUPS.get(row["group"], "keys")):
+        since = tuple(map(int, row["since"].split(".")[:2]))
+        its_test = "later" if since > (7, 0) else TESTS_OF_GROUPS.get(row["group"], "keys")
+        if test == its_test and since <= version:
             found.append(name.encode())
     return found
 
@@ -53,18 +54,20 @@ def has_found(reply: Reply) -> bool:
 
 
 class Covered:
-    def __init__(self) -> None:
+    def __init__(self, version: tuple[int, ...] = (7, 0)) -> None:
+        self.version = version  # of the Redis that is compared with
         self.times: collections.Counter[bytes] = collections.Counter()
 
     def note(self, words: list[bytes], redis: Reply) -> None:
         self.times[command_name(words)] += has_found(redis)
 
     def missing(self, test: str, times: int = 1) -> list[str]:
-        return [name.decode() for name in commands_of(test) if self.times[name] < times]
+        return [name.decode() for name in commands_of(test, self.version)
+                if self.times[name] < times]
 
     def report(self, test: str, times: int = 1) -> bool:
         """Whether nothing is missing."""
-        missing, wanted = self.missing(test, times), len(commands_of(test))
+        missing, wanted = self.missing(test, times), len(commands_of(test, self.version))
         print("compared on data: %d of %d commands%s" % (
             wanted - len(missing), wanted, "; not: " + " ".join(missing) if missing else ""))
         return not missing

@@ -332,7 +332,7 @@ def main(workload_type=Workload, pair_type=Pair):
     parser.add_argument("--count", type=int, default=200, help="sequences")
     parser.add_argument("--length", type=int, default=60, help="commands of a sequence")
     parser.add_argument("--keep-going", action="store_true", help="report every difference")
-    parser.add_argument("--covers", choices=("keys", "streams", "later"))
+    parser.add_argument("--covers", choices=("keys", "streams"))
     arguments = parser.parse_args()
     started = []
     try:

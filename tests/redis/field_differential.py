@@ -13,6 +13,7 @@ import random
 import re
 import sys
 
+from covered import Covered
 from differential import start_ours, start_redis
 from event_differential import Listener
 from resp_client import Connection
@@ -103,13 +104,15 @@ def are_alike(name, ours, redis):
 
 
 class Both:
-    def __init__(self, endpoints):
+    def __init__(self, endpoints, version):
+        self.covered = Covered(version)
         self.servers = [Connection(endpoint) for endpoint in endpoints]
         self.listeners = [Listener(endpoint) for endpoint in endpoints]
 
     def compare(self, words):
         replies = [server.ask(*words) for server in self.servers]
         assert are_alike(words[0], *replies), (words, replies)
+        self.covered.note([words[0].encode()], replies[1])
         self.compare_events(words)
 
     def compare_events(self, what):
@@ -162,7 +165,7 @@ def main():
     started = [redis]
     try:
         started.insert(0, start_ours(arguments.server))
-        both = Both([server.endpoint for server in started])
+        both = Both([server.endpoint for server in started], version)
         for seed in range(arguments.seed, arguments.seed + arguments.count):
             both.run(Commands(seed, version))
     except AssertionError as difference:
@@ -172,7 +175,7 @@ def main():
         for server in started:
             server.stop()
     print("%d commands as in Redis %d.%d" % (arguments.count * STEPS, *version))
-    return 0
+    return 0 if both.covered.report("later") else 1
 
 
 if __name__ == "__main__":

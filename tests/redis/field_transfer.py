@@ -1,4 +1,4 @@
-"""Deadlines of fields come through `ostraka export` and `import`.
+"""Deadlines of fields come through `ostraka export`, `redis-cli --rdb` and `import`.
 
 Usage: field_transfer.py own | redis
 
@@ -39,6 +39,11 @@ def deadlines(server, sizes):
     return told
 
 
+def fetch(endpoint, file):
+    subprocess.run(["redis-cli", "-u", f"redis://{endpoint}", "--rdb", file], check=True,
+                   capture_output=True, timeout=60)
+
+
 def through_own_file(endpoint, folder):
     ours, sizes = Connection(endpoint), {**SIZES, **PAGED}
     fill(ours, sizes)
@@ -47,6 +52,10 @@ def through_own_file(endpoint, folder):
     assert "fields that expire: 4;" in run("export", f"{folder}/own.rdb", "--endpoint", endpoint)
     ours.ask("FLUSHALL")
     run("import", f"{folder}/own.rdb", "--endpoint", endpoint)
+    assert deadlines(ours, sizes) == before
+    fetch(endpoint, f"{folder}/sent.rdb")
+    ours.ask("FLUSHALL")
+    run("import", f"{folder}/sent.rdb", "--endpoint", endpoint)
     assert deadlines(ours, sizes) == before
 
 
@@ -68,6 +77,9 @@ def follow_and_return(endpoint, source, folder):
     assert deadlines(ours, SIZES) == expected
     redis.ask("FLUSHALL")
     run("export", f"{folder}/dump.rdb", "--endpoint", endpoint, "--force")
+    assert redis.ask("DEBUG", "RELOAD", "NOSAVE").raw == b"+OK\r\n"
+    assert deadlines(redis, SIZES) == expected
+    fetch(endpoint, f"{folder}/dump.rdb")
     assert redis.ask("DEBUG", "RELOAD", "NOSAVE").raw == b"+OK\r\n"
     assert deadlines(redis, SIZES) == expected
 

@@ -53,6 +53,7 @@ ostraka_module(
     internal/job_scan.cc
     internal/job_sort.cc
     internal/job_script.cc
+    internal/job_sync.cc
     internal/job_walk.cc
     internal/job_watch.cc
     internal/key_specs.cc
@@ -73,6 +74,7 @@ ostraka_module(
     internal/local_slow.cc
     internal/local_tracking.cc
     internal/logins.cc
+    internal/long_reply.cc
     internal/monitoring.cc
     internal/monitors.cc
     internal/noting.cc
@@ -202,6 +204,7 @@ ostraka_module(
     sort_test.cc
     sorted_set_test.cc
     streams_test.cc
+    sync_test.cc
     test_shards.cc
     test_shards.h
     test_world.cc

@@ -4,13 +4,19 @@
 // Threads: called on the gateway's reactor; must not block.
 #pragma once
 
+#include "base/result.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
+
+namespace ostraka::kv {
+class Dump;
+}  // namespace ostraka::kv
 
 namespace ostraka::gateway::resp {
 
@@ -54,6 +60,17 @@ struct DatabaseFacts {
   std::uint64_t mean_ttl_ms = 0;  // of the expiring ones
 };
 
+// For databases 0 to 15 with every write that was acknowledged before the first take().
+class DumpRequest {
+ public:
+  DumpRequest() = default;
+  DumpRequest(const DumpRequest&) = delete;
+  DumpRequest& operator=(const DumpRequest&) = delete;
+  virtual ~DumpRequest() = default;
+  // An error says why not yet: it may be asked again.
+  [[nodiscard]] virtual base::Result<std::unique_ptr<kv::Dump>> take() = 0;
+};
+
 class ServerInfo {
  public:
   ServerInfo() = default;
@@ -73,6 +90,9 @@ class ServerInfo {
   virtual bool kill_scripts() { return false; }
   // For INFO keyspace: of databases 0, 1, …, as far as that is known without walking now.
   [[nodiscard]] virtual std::vector<DatabaseFacts> databases() { return {}; }
+  [[nodiscard]] virtual base::Result<std::unique_ptr<DumpRequest>> ask_for_dump() {
+    return base::fail(base::ErrorCode::unsupported, "this server has no copy of the data");
+  }
 };
 
 }  // namespace ostraka::gateway::resp

@@ -34,6 +34,8 @@ class ShardState final : private kv::ApplyListener {
     return machine_.read(command, results);
   }
 
+  base::Status write_out() { return machine_.write_out(); }
+
   // Who waits for its keys.
   router::WaitingRoom& room() { return room_; }
 

@@ -105,6 +105,20 @@ StateRouter::StateRouter(port::Executor& executor, kv::KeyWatcher* watcher)
 
 StateRouter::~StateRouter() = default;
 
+base::Result<std::unique_ptr<kv::Dump>> StateRouter::dump() {
+  OSTRAKA_TRY(home_.write_out());
+  return kv::Dump::take(model::kHomeShard, *engine_);
+}
+
+base::Result<std::unique_ptr<DumpRequest>> TestInfo::ask_for_dump() {
+  struct Request final : DumpRequest {
+    explicit Request(TestInfo& of) : info(of) {}
+    base::Result<std::unique_ptr<kv::Dump>> take() override { return info.dump(); }
+    TestInfo& info;
+  };
+  return std::make_unique<Request>(*this);
+}
+
 std::unique_ptr<router::Session> StateRouter::open_session() {
   return std::make_unique<StateSession>(*this);
 }
@@ -311,6 +325,7 @@ World::World(Options options, std::uint64_t seed)
                           .interpreter = *interpreter},
       options);
   router.scripts = scripts.get();
+  info.dump = [this] { return router.dump(); };
   add_server(std::move(options));
 }
 

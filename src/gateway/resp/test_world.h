@@ -8,6 +8,7 @@
 #include "gateway/resp/script_runner.h"
 #include "gateway/resp/server.h"
 #include "gateway/resp/test_shards.h"
+#include "kv/dump.h"
 #include "port/file_system.h"
 #include "router/router.h"
 #include "sim_ports/sim_executor.h"
@@ -78,6 +79,7 @@ class StateRouter final : public router::Router {
   std::uint64_t writes = 0;                           // entries of commands so far
   // Runs scripts; what they do is applied as they do it. Null: their calls are malformed.
   port::ScriptRunner* scripts = nullptr;
+  base::Result<std::unique_ptr<kv::Dump>> dump();
 
  private:
   class StateSession;
@@ -109,9 +111,11 @@ class TestInfo final : public ServerInfo {
   model::ClusterVersion cluster_version() override { return version; }
 
   bool is_catching_up() override { return catching_up; }
+  base::Result<std::unique_ptr<DumpRequest>> ask_for_dump() override;
 
   model::ClusterVersion version = model::kClusterVersionNewest;
   bool catching_up = false;
+  std::function<base::Result<std::unique_ptr<kv::Dump>>()> dump;
 
  private:
   ServerFacts facts_{.version = "0.0.0",

@@ -1,6 +1,7 @@
 #include "node/internal/reporting.h"
 
 #include "node/cluster.h"
+#include "node/internal/home_dump.h"
 #include "node/internal/peer_watch.h"
 
 #include <fmt/format.h>
@@ -98,6 +99,10 @@ std::vector<gateway::resp::DatabaseFacts> Reporting::databases() {
         {.keys = count.keys, .expiring = count.expiring, .mean_ttl_ms = count.mean_remaining_ms()});
   }
   return out;
+}
+
+base::Result<std::unique_ptr<gateway::resp::DumpRequest>> Reporting::ask_for_dump() {
+  return ask_for_home_dump(node_);
 }
 
 NodeFacts Reporting::node_facts() const {

@@ -67,6 +67,13 @@ enum class Replies : std::uint8_t {
   skipping,   // this command is not
 };
 
+// What REPLCONF has said.
+struct SyncWishes {
+  bool file_only = false;
+  bool takes_mark = false;  // at the end of the file, instead of a length in front of it
+  bool without_keys = false;
+};
+
 struct ClientState {
   std::uint64_t id = 0;
   std::string address;
@@ -94,6 +101,7 @@ struct ClientState {
   std::size_t output_pending = 0;  // refreshed before it is shown
   Replies replies = Replies::on;
   bool is_monitor = false;
+  SyncWishes sync;
   Watcher* watcher = nullptr;               // the connection
   CopyHolder* holder = nullptr;             // the same
   std::unique_ptr<TrackedClient> tracking;  // null: CLIENT TRACKING is off
@@ -117,6 +125,7 @@ struct ClientState {
     database = {};
     no_evict = false;
     consistency = {};
+    sync = {};
     replies = Replies::on;
     transaction.clear();
     watched.clear();

@@ -261,7 +261,7 @@ void Connection::on_closed(const base::Error& /*reason*/) {
   if (blocked_ != nullptr) {
     blocked_->unblock(Unblock::as_timeout);
   }
-  if (!pipeline_.empty()) {
+  if (!pipeline_.empty() && !has_long_reply()) {
     // The client may only have stopped sending, as `nc -N` does: it gets its answers.
     client_.close_after_reply = true;
     return;
@@ -280,11 +280,16 @@ void Connection::finish() {
   phase_ = Phase::ended;
   leave_blocked();
   end_subscriptions();
+  drop_long_reply();
   share_.reset();
   owner_.on_ended(client_.id);
 }
 
 void Connection::end_if_drained(bool grace_over) {
+  if (has_long_reply() && running_.job != nullptr && pipeline_.size() == 1) {
+    cut();  // it may take hours
+    return;
+  }
   if (blocked_ != nullptr) {
     if (!blocked_->is_being_served()) {
       close();  // without an answer: clients take it for a lost connection, and try elsewhere
@@ -310,6 +315,7 @@ void Connection::give_up() {
     leave_blocked();
     on_served(Render::value, began, base::fail(base::ErrorCode::cancelled));
   }
+  drop_long_reply();
   session_.reset();  // its calls end as cancelled
   if (phase_ == Phase::open && running_.job != nullptr) {
     abandon_job({base::ErrorCode::cancelled, "the node is shutting down"});
@@ -487,6 +493,10 @@ void Connection::account(CommandId id, base::Instant started, std::string_view r
 }
 
 void Connection::run_job(JobNext next) {
+  if (next == JobNext::more) {
+    wait_for_next_piece();
+    return;
+  }
   if (next == JobNext::call) {
     if (running_.call == nullptr) {
       running_.call = std::make_unique<JobCall>(*this);

@@ -101,6 +101,7 @@ class Connection final : public port::StreamHandler,
     Slot* slot = nullptr;
     std::unique_ptr<JobCall> call;
     base::Instant deadline;
+    std::unique_ptr<port::Timer> pace;  // of a reply in pieces
   };
 
   // Input.
@@ -150,6 +151,12 @@ class Connection final : public port::StreamHandler,
   void run_job(JobNext next);
   void resume_job();
   void abandon_job(const base::Error& error);
+
+  // A reply in pieces (long_reply.cc). Nothing else is sent from its beginning on.
+  [[nodiscard]] bool has_long_reply() const { return running_.pace != nullptr; }
+  void wait_for_next_piece();
+  void send_next_piece();
+  void drop_long_reply();
 
   // A command that waits (blocking.cc).
   void start_blocked_if_first();

@@ -209,6 +209,8 @@ constexpr void add_admin(Table& table) {
   table.local(CommandId::module_list, answer_module_list);
   table.local(CommandId::replicaof, answer_replicaof);
   table.local(CommandId::slaveof, answer_replicaof);
+  table.local(CommandId::replconf, answer_replconf);
+  table.job(CommandId::sync, make_sync_job);
   for (const CommandId id : {CommandId::bgrewriteaof,
                              CommandId::bgsave,
                              CommandId::cluster_addslots,

@@ -19,6 +19,9 @@ namespace ostraka::gateway::resp {
 enum class JobNext : std::uint8_t {
   call,  // submit what is in the builder
   done,  // the reply has been written
+  // A reply in pieces, the last one of its connection: resume() is called without results whenever
+  // the client can take more, and what it writes leaves at once.
+  more,
 };
 
 struct JobContext {
@@ -57,6 +60,7 @@ std::unique_ptr<Job> make_countkeysinslot_job();
 std::unique_ptr<Job> make_incrbyfloat_job();  // and HINCRBYFLOAT
 std::unique_ptr<Job> make_geo_search_job();
 std::unique_ptr<Job> make_sort_job();
+std::unique_ptr<Job> make_sync_job();
 // Runs the queued transaction of the client: reads, computes, writes under guards, tries again.
 std::unique_ptr<Job> make_computed_exec_job();
 // The same of one with scripts, which runs where the shard is led.

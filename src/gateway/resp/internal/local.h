@@ -66,6 +66,7 @@ void answer_memory_stats(LocalContext& context, Arguments words, codec::RespWrit
 void answer_lastsave(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_lolwut(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_module_list(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_replconf(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_replicaof(LocalContext& context, Arguments words, codec::RespWriter& reply);
 // Of commands whose summary begins with "Refused".
 void refuse_by_summary(LocalContext& context, Arguments words, codec::RespWriter& reply);

@@ -60,7 +60,7 @@ void Connection::on_late() {
 
 // Replies are written whole, so a message fits between any two.
 void Connection::push(base::ByteView message) {
-  if (phase_ != Phase::open) {
+  if (phase_ != Phase::open || has_long_reply()) {
     return;
   }
   out_.append(message);

@@ -56,6 +56,7 @@ struct ServerContext {
   SlowLog slow_log = {};
   LatencyEvents latency_events = {};
   Denials denials = {};
+  std::uint32_t dumps = 0;  // that are being sent (SYNC)
 
   [[nodiscard]] const Users& users() const { return *options.users; }
 };

@@ -1,0 +1,118 @@
+#include "kv/dump.h"
+
+#include "kv/internal/cursor.h"
+#include "kv/internal/live_keys.h"
+#include "kv/internal/shard_state.h"
+#include "kv/internal/snapshot_engine.h"
+#include "kv/internal/value_dump.h"
+#include "rdb/value.h"
+
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// A millisecond or two of the reactor.
+constexpr std::size_t kDumpedPerCall = 2000;
+constexpr std::size_t kDumpedBytesPerCall = 256U << 10;
+
+class EngineDump final : public Dump {
+ public:
+  EngineDump(model::ShardId shard, port::Engine& engine)
+      : engine_(engine), state_(shard, engine_, {}, {.cache_bytes = 0}) {}
+
+  base::Status load() { return state_.load(); }
+
+  model::LogIndex index() const override { return state_.applied.index; }
+
+  base::Result<std::vector<std::string>> strings(model::KeyspaceId keyspace,
+                                                 base::ByteView prefix) override {
+    std::vector<std::string> found;
+    Cursor cursor(state_);
+    for (cursor.seek_forward(keyspace, prefix, {});
+         cursor.valid() && cursor.user_key().starts_with(prefix); cursor.advance()) {
+      Live live;
+      OSTRAKA_ASSIGN(const bool present, cursor.read(live));
+      if (present) {
+        found.emplace_back(live.value);
+      }
+    }
+    OSTRAKA_TRY(cursor.status());
+    return found;
+  }
+
+  base::Result<bool> write_more(model::KeyspaceId keyspace, std::uint64_t database,
+                                rdb::FileWriter& file) override {
+    if (std::exchange(keyspace_, keyspace) != keyspace) {
+      cursor_.seek_forward(keyspace, {}, {});
+    }
+    // Walks last from call to call. An engine that has failed meanwhile has ended them all.
+    OSTRAKA_TRY(state_.check_epoch());
+    OSTRAKA_TRY(cursor_.status());
+    std::size_t bytes = 0;
+    for (std::size_t i = 0; i < kDumpedPerCall && bytes < kDumpedBytesPerCall; ++i) {
+      if (value_ == nullptr && !cursor_.valid()) {
+        OSTRAKA_TRY(cursor_.status());
+        return false;
+      }
+      OSTRAKA_ASSIGN(const std::size_t more,
+                     value_ == nullptr ? write_key(database, file) : write_element(file));
+      bytes += more;
+    }
+    return true;
+  }
+
+ private:
+  // Both say how many bytes they have gone through.
+  base::Result<std::size_t> write_key(std::uint64_t database, rdb::FileWriter& file) {
+    Live live;
+    OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
+    const base::ByteView key = cursor_.user_key();
+    const std::size_t bytes = key.size() + live.value.size();
+    if (present) {
+      const auto type = static_cast<codec::DataType>(live.type);
+      std::string head;
+      if (type == codec::DataType::string) {
+        head = rdb::write_value(type, {live.value});
+      } else {
+        value_ = make_value_dump(keys_, type);
+        OSTRAKA_TRY(value_->open(keyspace_, key, head));
+      }
+      OSTRAKA_TRY(file.add_key(
+          {.database = database,
+           .key = std::string(key),
+           .expires_ms = live.deadline_ms == 0 ? std::nullopt : std::optional(live.deadline_ms),
+           .form = static_cast<std::uint8_t>(head.front()),
+           .value = base::ByteView(head).substr(1)}));
+    }
+    cursor_.advance();
+    return bytes;
+  }
+
+  base::Result<std::size_t> write_element(rdb::FileWriter& file) {
+    std::string part;
+    OSTRAKA_ASSIGN(const ValueDump::Step step, value_->write_next(part));
+    OSTRAKA_TRY(file.add_to_value(part));
+    if (step.is_last) {
+      value_.reset();
+    }
+    return part.size() + step.bytes_passed;
+  }
+
+  SnapshotEngine engine_;
+  ShardState state_;
+  LiveKeys keys_{state_};
+  Cursor cursor_{state_};
+  model::KeyspaceId keyspace_;        // of the cursor
+  std::unique_ptr<ValueDump> value_;  // begun, of the key before the cursor
+};
+
+}  // namespace
+
+base::Result<std::unique_ptr<Dump>> Dump::take(model::ShardId shard, port::Engine& engine) {
+  auto dump = std::make_unique<EngineDump>(shard, engine);
+  OSTRAKA_TRY(dump->load());
+  return dump;
+}
+
+}  // namespace ostraka::kv

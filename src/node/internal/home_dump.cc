@@ -1,0 +1,66 @@
+#include "node/internal/home_dump.h"
+
+#include "codec/operation.h"
+#include "kv/dump.h"
+#include "replica/replica.h"
+
+namespace ostraka::node {
+namespace {
+
+// A read that may not be stale at all shows that the copy has caught up.
+class HomeDump final : public gateway::resp::DumpRequest, private replica::Read {
+ public:
+  explicit HomeDump(NodeContext& node) : node_(node) {
+    codec::CommandBuilder builder;
+    builder.add({.code = codec::OpCode::log_time, .keyspace = gateway::resp::keyspace_of(0)});
+    command = base::Buffer::take(builder.take());
+    kind = replica::ReadKind::bounded_staleness;
+  }
+
+  ~HomeDump() override {
+    if (replica::Replica* const home = node_.replica(); home != nullptr && is_reading_) {
+      home->cancel_read(*this);
+    }
+  }
+
+  base::Result<std::unique_ptr<kv::Dump>> take() override {
+    replica::Replica* const home = node_.replica();
+    if (home == nullptr) {
+      return base::fail(base::ErrorCode::no_leader, "this node has no copy of the data yet");
+    }
+    if (!needed_.has_value() && !is_reading_) {
+      is_reading_ = true;
+      home->read(*this);
+    }
+    OSTRAKA_TRY(needed_);
+    home->write_out();
+    OSTRAKA_ASSIGN(auto dump, kv::Dump::take(kShard, *node_.parts.engine));
+    if (dump->index() < *needed_) {
+      return base::fail(base::ErrorCode::busy, "the engine has not taken the latest writes");
+    }
+    return dump;
+  }
+
+ private:
+  void complete(const base::Result<base::ByteView>& results) override {
+    is_reading_ = false;
+    if (results.has_value()) {
+      needed_ = node_.replica()->applied();
+    } else {
+      needed_ = std::unexpected(results.error());
+    }
+  }
+
+  NodeContext& node_;
+  bool is_reading_ = false;
+  base::Result<model::LogIndex> needed_ =
+      base::fail(base::ErrorCode::too_stale, "this node has not caught up");
+};
+
+}  // namespace
+
+std::unique_ptr<gateway::resp::DumpRequest> ask_for_home_dump(NodeContext& node) {
+  return std::make_unique<HomeDump>(node);
+}
+
+}  // namespace ostraka::node
