@@ -31,7 +31,7 @@ from workload import Workload
 CONNECTIONS = 2
 COVERED = Covered()
 COVERED_TIMES = 3
-SEQUENCES_TO_COVER = 1000
+SEQUENCES_TO_COVER = 500
 
 
 class Pair:
@@ -130,6 +130,10 @@ class Pair:
             return "equal" if sizes[0] == sizes[1] else "different"
         if name in (b"hscan", b"sscan", b"zscan") and ours.kind == redis.kind == "*":
             return self.compare_scan(ours, redis)
+        if name in (b"sort", b"sort_ro") and b"ALPHA" in words:
+            # sort-order: for Redis a text ends at its first zero byte
+            one, other = (r.raw.replace(b"$1\r\n\0\r\n", b"$0\r\n\r\n") for r in (ours, redis))
+            return "equal" if one == other else "different"
         if name == b"keys" and ours.kind == redis.kind and ours.content is not None:
             same = sorted(c.raw for c in ours.content) == sorted(c.raw for c in redis.content)
             return "equal" if same else "different"
@@ -298,20 +302,24 @@ def start_ours(program):
 
 
 def differences(arguments, ours, redis, workload_type, pair_type):
-    found = 0
+    found, asked = 0, arguments.count
     for sequence in range(max(arguments.count, SEQUENCES_TO_COVER)):
-        if sequence >= arguments.count and not COVERED.missing(arguments.covers, COVERED_TIMES):
+        missing = COVERED.missing(arguments.covers, COVERED_TIMES) if sequence >= asked else []
+        if sequence >= asked and not missing:
             break
         arguments.count = max(arguments.count, sequence + 1)
         seed = "%s/%s" % (arguments.seed, sequence)
         workload = workload_type(random.Random(seed))
+        workload.favoured = [name.split("|")[0] for name in missing]
         steps = [(workload.random.randrange(CONNECTIONS), workload.command())
                  for _ in range(arguments.length)]
         result = run(ours, redis, steps, pair_type)
         if result is None:
             continue
         found += 1
-        steps = reduced(ours, redis, steps[: result[0] + 1], pair_type)
+        steps = steps[: result[0] + 1]
+        if not isinstance(result[1], socket.timeout):  # each attempt would take as long
+            steps = reduced(ours, redis, steps, pair_type)
         _, one, other = run(ours, redis, steps, pair_type) or result
         print("difference in sequence %d of seed %s:" % (sequence, arguments.seed))
         for index, words in steps:

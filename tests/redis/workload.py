@@ -59,6 +59,7 @@ DATABASES = [b"0", b"1", b"2", b"15", b"16", b"-1", b"x"]
 class Workload:
     def __init__(self, random):
         self.random = random
+        self.favoured = []  # names of commands that make up half of those drawn
         # Most commands would find nothing in a database that only chance has filled.
         self.first = self.filling() if random.random() < 0.7 else []
 
@@ -416,6 +417,7 @@ class Workload:
             "dump": lambda: [k()],
             "restore": lambda: [k(), pick([b"0", b"0", b"1000000", b"-1", b"x"]), pick(DUMPS)] +
                        self.some([b"REPLACE"], [b"absttl"], [b"FREQ", pick([b"5", b"256", b"x"])]),
+            "restore-asking": lambda: [k(), b"0", pick(DUMPS)] + self.some([b"REPLACE"]),
             "sort": lambda: [k()] + self.sort_options() + self.some([b"STORE", k()]),
             "sort_ro": lambda: [k()] + self.sort_options(),
             "rename": lambda: [k(), k()],
@@ -542,6 +544,9 @@ class Workload:
         names = list(table)
         weights = [self.WEIGHTS.get(name, 1) for name in names]
         name = self.random.choices(names, weights)[0]
+        favoured = [each for each in self.favoured if each in table]
+        if favoured and self.random.random() < 0.5:
+            name = self.pick(favoured)
         words = [self.case(name.encode())] + table[name]()
         if self.random.random() < 0.02:
             words = words[: max(1, len(words) - 1)]

@@ -176,9 +176,8 @@ class Server::Impl final : public ConnectionOwner {
     }
     const base::Instant now = context_.executor.now();
     // Not within CONFIG SET: its client would be told in the middle of a reply.
-    if (std::exchange(tracked_keys_max_, context_.options.tracked_keys_max) !=
-        context_.options.tracked_keys_max) {
-      context_.tracking.shrink_to(tracked_keys_max_);
+    if (std::exchange(context_.has_new_settings, false)) {
+      context_.tracking.shrink_to(context_.options.tracked_keys_max);
     }
     each_connection([now](Connection& connection) { connection.check_time(now); });
     if (!connections_.empty()) {
@@ -197,7 +196,6 @@ class Server::Impl final : public ConnectionOwner {
   std::vector<std::unique_ptr<port::Listener>> listeners_;
   std::map<std::uint64_t, std::shared_ptr<Connection>> connections_;
   std::uint64_t last_id_ = 0;
-  std::size_t tracked_keys_max_ = context_.options.tracked_keys_max;  // at the last look
   port::Closure on_drained_;
   base::Instant drain_until_;
   base::Instant grace_until_;

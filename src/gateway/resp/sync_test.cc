@@ -38,6 +38,12 @@ class Sync : public ::testing::Test {
     return reader.take();
   }
 
+  std::string fetched() {
+    const auto reader = prepared();
+    reader->send("SYNC\r\n");
+    return rest_of(*reader);
+  }
+
   // None: it is not a whole file between its marks.
   static std::optional<Values> values_in(const std::string& sent) {
     if (!sent.starts_with("$EOF:") || !sent.ends_with(sent.substr(5, 40))) {
@@ -100,7 +106,7 @@ TEST_F(Sync, GivesEveryTypeSmallAndLarge) {
           "XDEL x 1", "XGROUP CREATE empty g $ MKSTREAM", "SET '' v"}) {
       EXPECT_FALSE(client->command(words).starts_with('-')) << words;
     }
-    Values values = values_in(rest_of(*stalled())).value();
+    Values values = values_in(fetched()).value();
     EXPECT_EQ(values.size(), 7U);
     for (const std::string key : {"l", "s", "h", "x", "empty"}) {
       EXPECT_TRUE(values["0 " + key + " 0"] == dumped(key)) << key << size;
@@ -118,7 +124,7 @@ TEST_F(Sync, KeepsDeadlinesAndLeavesOutWhatHasExpired) {
     EXPECT_FALSE(client->command(words).starts_with('-')) << words;
   }
   world.router.advance(10);
-  Values values = values_in(rest_of(*stalled())).value();
+  Values values = values_in(fetched()).value();
   EXPECT_EQ(values.size(), 3U);
   EXPECT_EQ(values["15 later 1700000000100"], dumped("later"));
   EXPECT_EQ(values["15 plain 0"], dumped("plain"));
@@ -135,7 +141,7 @@ TEST_F(Sync, WaitsForItsReaderAndShowsOneMoment) {
   EXPECT_LT(world.server().statistics().bytes_out, 6U << 20);
   client->command("SET zz after");
   client->command("LTRIM long 0 0");
-  EXPECT_EQ(values_in(rest_of(*stalled())).value()["0 zz 0"], dumped("zz"));
+  EXPECT_EQ(values_in(fetched()).value()["0 zz 0"], dumped("zz"));
   Values values = values_in(rest_of(*reader)).value();
   EXPECT_EQ(values["0 zz 0"], before);
   EXPECT_GT(values["0 long 0"].size(), 12'000'000U);
@@ -164,7 +170,7 @@ TEST_F(Sync, TwoAtATimeAndWhoDoesNotReadMakesRoom) {
   EXPECT_TRUE(prepared()->command("SYNC").starts_with("-BUSY"));
   world.run(base::Duration::seconds(62));
   EXPECT_FALSE(values_in(rest_of(*one)));
-  EXPECT_TRUE(values_in(rest_of(*stalled())));
+  EXPECT_TRUE(values_in(fetched()));
 }
 
 TEST_F(Sync, AFailureIsTheLastThingSent) {
@@ -180,12 +186,12 @@ TEST_F(Sync, AFailureIsTheLastThingSent) {
     }
   };
   world.info.dump = [] { return std::make_unique<Failing>(); };
-  const std::string sent = rest_of(*stalled());
+  const std::string sent = fetched();
   EXPECT_TRUE(sent.starts_with("$EOF:") && sent.contains("a bad disk")) << sent;
   EXPECT_EQ(sent.rfind(sent.substr(5, 40)), 5U);
   EXPECT_FALSE(sent.contains('\xff'));
   world.info.dump = [] { return base::fail(base::ErrorCode::no_leader); };
-  EXPECT_TRUE(rest_of(*stalled()).starts_with("-NOLEADER"));
+  EXPECT_TRUE(fetched().starts_with("-NOLEADER"));
 }
 
 TEST_F(Sync, IsNotForReplicasOrShards) {

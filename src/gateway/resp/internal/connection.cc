@@ -389,7 +389,7 @@ void Connection::count_memory() {
 void Connection::close_if_asked() {
   // A stream that is closed sends on for a few seconds only, and nobody counts what it holds.
   if (phase_ == Phase::open && client_.close_after_reply && pipeline_.empty() &&
-      stream_->pending_bytes() <= kLeftToStreamMax) {
+      stream_->pending_bytes() <= (has_long_reply() ? 0 : kLeftToStreamMax)) {
     close();
   }
 }

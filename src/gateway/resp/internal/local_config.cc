@@ -274,6 +274,7 @@ void answer_config_set(LocalContext& context, Arguments words, RespWriter& reply
       setting.give(context.server, words[i + 1]);
     }
   }
+  context.server.has_new_settings = true;
   reply.simple("OK");
 }
 

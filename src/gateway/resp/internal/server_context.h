@@ -56,7 +56,8 @@ struct ServerContext {
   SlowLog slow_log = {};
   LatencyEvents latency_events = {};
   Denials denials = {};
-  std::uint32_t dumps = 0;  // that are being sent (SYNC)
+  bool has_new_settings = false;  // by CONFIG SET, since the last look at time-outs
+  std::uint32_t dumps = 0;        // that are being sent (SYNC)
 
   [[nodiscard]] const Users& users() const { return *options.users; }
 };
