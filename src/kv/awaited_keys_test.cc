@@ -60,6 +60,7 @@ TEST_F(Awaited, EveryWriteOfTheKeyIsToldAndNoOther) {
 TEST_F(Awaited, AKeyIsAwaitedOnAfterItsKeyspaceWasEmptied) {
   const std::uint64_t number = await("k");
   replica_.run(op(OpCode::flush_keyspace));
+  EXPECT_EQ(told(), Keys{number}) << "it may have been a stream that a group waits for";
   push("k");
   EXPECT_EQ(told(), Keys{number});
 }

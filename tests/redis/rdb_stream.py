@@ -27,8 +27,8 @@ def load(redis):
 
 def begin_fetch(node):
     """A transfer that has begun, and stands still until its output is read."""
-    process = subprocess.Popen(["redis-cli", "-h", "127.0.0.1", "-p", str(node.redis), "--rdb", "-"],
-                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+    words = ["redis-cli", "-h", "127.0.0.1", "-p", str(node.redis), "--rdb", "-"]
+    process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
     assert process.stdout.read(5) == b"REDIS"
     return process
 

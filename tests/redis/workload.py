@@ -551,7 +551,7 @@ class Workload:
         if self.random.random() < 0.02:
             words = words[: max(1, len(words) - 1)]
         # They wait for as long as the last word says.
-        waits = name in ("blpop", "brpop", "bzpopmin", "bzpopmax")
+        waits = name in ("blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax")
         if self.random.random() < 0.02 and not waits:
             words = words + [self.pick(VALUES)]
         return words

@@ -55,7 +55,7 @@ class MembersDump final : public ValueDump {
       writer_.earliest_ms = summary.count > expired ? summary.first_ms : 0;
     }
     writer_.begin(left_, out);
-    walk_.emplace(members_.stored(), Part::members);
+    walk_.emplace(members_, 0, MemberWalk::Deadlines::to_tell);
     return {};
   }
 
@@ -65,12 +65,10 @@ class MembersDump final : public ValueDump {
       return Step{.is_last = true};
     }
     Step step;
-    OSTRAKA_ASSIGN(const bool expired, members_.has_expired(walk_->key()));
-    if (expired) {
+    if (walk_->has_expired()) {
       step.bytes_passed = walk_->value().size();
     } else {
-      OSTRAKA_ASSIGN(const std::int64_t deadline_ms, members_.deadline_of(walk_->key()));
-      writer_.add(walk_->key(), walk_->value(), deadline_ms, out);
+      writer_.add(walk_->key(), walk_->value(), walk_->deadline_ms(), out);
       --left_;
     }
     walk_->next();
@@ -80,7 +78,7 @@ class MembersDump final : public ValueDump {
  private:
   LiveMembers members_;
   rdb::ValueWriter writer_;
-  std::optional<ElementWalk> walk_;
+  std::optional<MemberWalk> walk_;
   std::uint64_t left_ = 0;
 };
 
