@@ -5,6 +5,7 @@ systems that the row is made for (default: every one that it makes sense for); `
 by --runs; `alone`: brings its own clusters.
 """
 import argparse
+import functools
 import itertools
 import json
 import os
@@ -14,6 +15,7 @@ import sys
 import time
 from typing import Callable
 
+import commands
 import machine
 import reshape
 from systems import OSTRAKA, SYSTEMS
@@ -61,6 +63,8 @@ ROWS = {
     "restart": dict(only=OURS, once=True, alone=True, text="restart with all keys"),
     "growth": dict(only=OURS, once=True, alone=True, text="more nodes, more keys, more shards"),
     "reshape": dict(only=OURS, once=True, alone=True, text="shards and nodes change at 70 %"),
+    **{name: dict(only=("ostraka", "redis"), alone=True, text=row.text)
+       for name, row in commands.ROWS.items()},
 }
 EVENTS = ("transfer", "stopped", "failover")
 LOADS = ("get64", "getf64", "getstale64", "set1", "set64", "set256", "set64p16", "mix64", "big",
@@ -90,6 +94,7 @@ def bench(system, row, extra, connections=None):
                "--distribution", row.get("distribution", "uniform"),
                "--consistency", row.get("consistency", "linearizable"), "--json",
                *(("--db", str(row["database"])) if "database" in row else ()),
+               *(("--command", row["command"]) if "command" in row else ()),
                *(str(part) for part in extra)]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
@@ -353,12 +358,24 @@ def run_reshape(name: str, folder: str, args: argparse.Namespace) -> reshape.Rep
     return {"clusters": [reshape_cluster(name, folder, args, nodes) for nodes in reshape.SHARDS]}
 
 
+def run_command(row: commands.Row, name: str, folder: str,
+                args: argparse.Namespace) -> commands.Report:
+    system = SYSTEMS[name](folder)
+    system.start()
+    try:
+        return row.run(commands.Rig(system, args, functools.partial(preload, system),
+                                    lambda **settings: load(system, {**FULL, **settings}, args)))
+    finally:
+        system.stop()
+
+
 RUN = {**{row: load for row in LOADS}, "idle": run_idle, "big": run_big,
        "timeline": run_timeline, "overload": run_overload, "elections": run_elections,
        "failover": run_events(kill_leader, "kills"),
        "stopped": run_events(stop_leader, "kills", "stop_seconds"),
        "transfer": run_events(transfer_leader, "transfers"),
-       "restart": run_restart, "growth": run_growth, "reshape": run_reshape}
+       "restart": run_restart, "growth": run_growth, "reshape": run_reshape,
+       **{name: functools.partial(run_command, row) for name, row in commands.ROWS.items()}}
 
 
 def run_system(name, folder, rows, args, record):

@@ -1,9 +1,11 @@
 """The project's targets: what each is, its figure, and whether it is met."""
 import math
 
+import commands
 import report
 
 RESTART_KEYS = 10_000_000  # the targets of the row `restart` are about so many
+SET_MEMBERS = 10_000_000   # and that of `zlarge`
 GAP_MS = 50
 BUSY_AT_ONCE_MS = 100
 BACK_SECONDS = 10
@@ -184,9 +186,20 @@ def reshape_targets(figures: Figures) -> list[tuple[str, float | None, bool | No
                         default=None))]
 
 
+def command_targets(figures: Figures) -> list[tuple[str, float | None, bool | None]]:
+    is_large = (figures.value("zlarge", "members") or 0) >= SET_MEMBERS
+    large = figures.against("zlarge", "throughput", "ostraka", "zsmall") if is_large else None
+    return [*(at_least(f"{row.text}: rate against redis", row.of_redis,
+                       figures.against(name, "throughput", "redis", name))
+              for name, row in commands.ROWS.items() if row.of_redis),
+            at_least("ZADD into 10 million members: rate against 1,000", 0.5, large),
+            at_least("a pipeline of SET and GET: rate against MULTI", 0.9,
+                     figures.against("mixed", "throughput", "ostraka", "multi"))]
+
+
 def targets(results):
     """(what, figure, met); both None where the figure is missing or its row void."""
     figures = Figures(results)
     parts = (load_targets, engine_targets, event_targets, election_targets, flow_targets,
-             restart_targets, growth_targets, reshape_targets)
+             restart_targets, growth_targets, reshape_targets, command_targets)
     return [target for part in parts for target in part(figures)]

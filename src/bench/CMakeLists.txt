@@ -6,6 +6,7 @@ ostraka_module(
     internal/codec_etcd.cc
     internal/codec_redis.cc
     internal/codec_zookeeper.cc
+    internal/command_pattern.cc
     internal/connection.cc
     internal/key_chooser.cc
     internal/pacer.cc
@@ -16,6 +17,7 @@ ostraka_module(
   INTERNAL_HEADERS
     internal/balance.h
     internal/codec.h
+    internal/command_pattern.h
     internal/connection.h
     internal/key_chooser.h
     internal/pacer.h

@@ -1,6 +1,7 @@
 #include "base/prng.h"
 #include "bench/internal/balance.h"
 #include "bench/internal/codec.h"
+#include "bench/internal/command_pattern.h"
 #include "bench/internal/key_chooser.h"
 #include "bench/internal/pacer.h"
 #include "bench/internal/timeline.h"
@@ -74,6 +75,35 @@ TEST(RedisCodec, AnswersComeInOrderWhateverTheChunking) {
   EXPECT_EQ(answers[1].kind, AnswerKind::ok);
   EXPECT_EQ(answers[2].kind, AnswerKind::absent);
   EXPECT_EQ(answers[3].kind, AnswerKind::busy);
+}
+
+TEST(RedisCodec, AnArrayIsOneAnswerWhenItsLastElementHasCome) {
+  auto codec = internal::make_redis_codec({});
+  codec->expect_answer(7);
+  codec->expect_answer(8);
+  std::vector<Answer> answers;
+  std::string out;
+  std::string pending;
+  for (const char c : std::string("*3\r\n*2\r\n$2\r\n*1\r\n:1\r\n*0\r\n$-1\r\n")) {
+    EXPECT_TRUE(answers.empty());
+    pending.push_back(c);
+    pending.erase(0, codec->parse(pending, answers, out));
+  }
+  EXPECT_EQ(codec->parse("*0\r\n", answers, out), 4U);
+  ASSERT_EQ(answers.size(), 2U);
+  EXPECT_EQ(answers[0].kind, AnswerKind::ok);
+  EXPECT_EQ(answers[1].slot, 8U);
+  EXPECT_EQ(answers[1].kind, AnswerKind::absent);
+}
+
+TEST(CommandPattern, FillsInWhatARequestBrings) {
+  std::string out;
+  internal::CommandPattern({"SADD", "s:__key__", "__value_____key__!"}, 1).encode("k", "v", out);
+  EXPECT_EQ(out, "*3\r\n$4\r\nSADD\r\n$3\r\ns:k\r\n$4\r\nv_k!\r\n");
+  out.clear();
+  internal::CommandPattern({"__random____random__"}, 1).encode("k", "v", out);
+  ASSERT_TRUE(out.starts_with("*1\r\n$24\r\n"));
+  EXPECT_NE(out.substr(9, 12), out.substr(21, 12));
 }
 
 TEST(RedisCodec, IsReadyWhenTheDatabaseIsChosen) {

@@ -2,6 +2,7 @@
 
 #include "bench/internal/balance.h"
 #include "bench/internal/codec.h"
+#include "bench/internal/command_pattern.h"
 #include "bench/internal/connection.h"
 #include "bench/internal/key_chooser.h"
 #include "bench/internal/pacer.h"
@@ -63,6 +64,7 @@ class Load final : public internal::ConnectionUser {
         keys_(options.load_keys ? Distribution::sequential : options.distribution, options.keys,
               options.seed),
         prng_(options.seed ^ 0x62656e6368),
+        command_(options.command, options.seed ^ 0x776f726473),
         value_(options.value_bytes, 'v') {
     for (char& c : value_) {
       c = static_cast<char>('a' + prng_.below(26));  // not compressible to nothing
@@ -331,7 +333,11 @@ class Load final : public internal::ConnectionUser {
     const base::ByteView key_view(key, sizeof key);
     std::string& out = link.connection->out();
     internal::Codec& codec = link.connection->codec();
-    if (options_.load_keys || (options_.check_writes && record.is_write)) {
+    if (!options_.command.empty()) {
+      command_.encode(key_view, value_, out);
+      codec.expect_answer(slot);
+      ++created_;
+    } else if (options_.load_keys || (options_.check_writes && record.is_write)) {
       codec.encode_create(slot, key_view, value_, out);
       ++created_;
     } else if (record.is_write) {
@@ -443,6 +449,7 @@ class Load final : public internal::ConnectionUser {
   const LoadOptions& options_;
   internal::KeyChooser keys_;
   base::Prng prng_;
+  internal::CommandPattern command_;
   std::string value_;
   internal::Poll poll_;
   Check check_;
@@ -496,6 +503,11 @@ base::Result<LoadReport> run_load(const LoadOptions& options) {
   if (options.check_writes && (options.read_ratio > 0 || options.load_keys)) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "a run that checks its writes has no reads and is no loading");
+  }
+  if (!options.command.empty() &&
+      (options.protocol != WireProtocol::redis || options.check_writes)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "a command of your own is for Redis only, and is not read back");
   }
   return Load(options).run();
 }

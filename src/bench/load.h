@@ -55,6 +55,8 @@ struct LoadOptions {
   // Every write goes to a new key (numbered from `keys` on); after the run each acknowledged one is
   // read back. Only writes.
   bool check_writes = false;
+  // Redis: sent in place of SET and GET, with __key__, __value__ and __random__ filled in.
+  std::vector<std::string> command;
   std::string password;                         // Redis AUTH
   std::shared_ptr<const tls::Credentials> tls;  // null: plain
   std::uint32_t database = 0;                   // Redis SELECT; of a keyspace, too

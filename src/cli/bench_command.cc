@@ -23,11 +23,11 @@ namespace {
 using bench::LoadOptions;
 using bench::LoadReport;
 
-std::vector<std::string> split(const std::string& list) {
+std::vector<std::string> split(const std::string& list, char between = ',') {
   std::vector<std::string> parts;
   std::size_t begin = 0;
   while (begin <= list.size()) {
-    const std::size_t end = std::min(list.find(',', begin), list.size());
+    const std::size_t end = std::min(list.find(between, begin), list.size());
     if (end > begin) {
       parts.push_back(list.substr(begin, end - begin));
     }
@@ -264,6 +264,7 @@ base::Status read_bench_arguments(BenchArguments& arguments) {
   const auto wrong = [](const std::string& what) {
     return base::fail(base::ErrorCode::invalid_argument, what);
   };
+  arguments.load.command = split(arguments.command, ' ');
   if (!choose_endpoints(arguments)) {
     return wrong("give one of --redis, --etcd, --zookeeper");
   }
@@ -382,9 +383,7 @@ class BenchCommand final : public Command {
                     "Of reads: linearizable, or bounded:500ms (READONLY; etcd and ZooKeeper: what "
                     "the member has)")
         ->capture_default_str();
-    app->add_flag("--load", load.load_keys, "Write every key once, in order, and stop");
-    app->add_flag("--check-writes", load.check_writes,
-                  "Write only new keys and read every acknowledged one back in the end");
+    declare_work(*app);
     app->add_flag("--json", arguments_.json, "Print the report as JSON");
     app->footer(
         "Keys have 16 bytes. With --rate requests are due at fixed times and latency counts from "
@@ -393,6 +392,7 @@ class BenchCommand final : public Command {
         "  ostraka bench --clients 64 --duration 10\n"
         "  ostraka bench --redis 127.0.0.1:6379,127.0.0.1:6380 --read-ratio 0.5 --distribution "
         "zipfian --rate 20000 --json\n"
+        "  ostraka bench --command 'HSET __key__ __random__ __value__'\n"
         "  ostraka bench --rate 7000:10,20000:10,7000:20 --pipeline 256\n"
         "  ostraka bench --redis 127.0.0.1:6401,127.0.0.1:6402 --db 18 --balance "
         "least-connections\n"
@@ -410,6 +410,16 @@ class BenchCommand final : public Command {
   }
 
  private:
+  void declare_work(CLI::App& app) {
+    bench::LoadOptions& load = arguments_.load;
+    app.add_option("--command", arguments_.command,
+                   "Send this in place of SET and GET: words between blanks, in which __key__, "
+                   "__value__ and __random__ (12 digits) are filled in");
+    app.add_flag("--load", load.load_keys, "Write every key once, in order, and stop");
+    app.add_flag("--check-writes", load.check_writes,
+                 "Write only new keys and read every acknowledged one back in the end");
+  }
+
   void declare_endpoints(CLI::App& app) {
     app.add_option("--redis", arguments_.redis, "HOST:PORT[,...] (default 127.0.0.1:6379)");
     app.add_option("--etcd", arguments_.etcd, "Load an etcd cluster instead: HOST:PORT[,...]");

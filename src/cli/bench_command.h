@@ -18,6 +18,7 @@ struct BenchArguments {
   std::string balance;                       // a policy; empty = a client stays with an endpoint
   std::string weights;                       // COUNT[,…], of the endpoints
   std::string rate;                          // RATE, or RATE:SECONDS[,…]; empty = closed loop
+  std::string command;                       // empty = SET and GET
   bool json = false;
 };
 

@@ -42,6 +42,8 @@ class Codec {
                              std::string& out) {
     encode_write(slot, key, value, out);
   }
+  // The caller has sent a request in the protocol's own words. Redis only.
+  virtual void expect_answer(std::uint32_t /*slot*/) {}
   // Takes apart what has arrived; returns how much was consumed. Anything that has to be sent in
   // return (acknowledgements, window updates) goes to `out`. SIZE_MAX: the stream is broken.
   virtual std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string& out) = 0;

@@ -1,20 +1,12 @@
 #include "bench/internal/codec.h"
+#include "bench/internal/command_pattern.h"
 
+#include <algorithm>
 #include <charconv>
 #include <deque>
 
 namespace ostraka::bench::internal {
 namespace {
-
-void append_bulk(std::string& out, base::ByteView bytes) {
-  char digits[24];
-  const auto end = std::to_chars(digits, digits + sizeof digits, bytes.size()).ptr;
-  out.push_back('$');
-  out.append(digits, end);
-  out.append("\r\n");
-  out.append(bytes);
-  out.append("\r\n");
-}
 
 constexpr std::size_t kLineMax = 64U << 10;
 constexpr std::int64_t kBulkMax = 512LL << 20;  // proto-max-bulk-len
@@ -49,6 +41,7 @@ class RedisCodec final : public Codec {
     append_bulk(out, value);
     slots_.push_back(slot);
   }
+  void expect_answer(std::uint32_t slot) override { slots_.push_back(slot); }
 
   std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string&) override {
     std::size_t used = 0;
@@ -62,20 +55,24 @@ class RedisCodec final : public Codec {
         return SIZE_MAX;
       }
       std::size_t length = line + 2;
-      if (rest[0] == '$') {
-        std::int64_t count = 0;
+      std::int64_t count = 0;
+      if (rest[0] == '$' || rest[0] == '*') {
         const auto number = std::from_chars(rest.data() + 1, rest.data() + line, count);
         if (number.ec != std::errc() || number.ptr != rest.data() + line || count > kBulkMax) {
           return SIZE_MAX;
         }
-        if (count >= 0) {
-          length += static_cast<std::size_t>(count) + 2;
-        }
-        if (rest.size() < length) {
-          break;
-        }
       }
-      if (!take(rest.substr(0, line), answers)) {
+      if (rest[0] == '$' && count >= 0) {
+        length += static_cast<std::size_t>(count) + 2;
+      }
+      if (rest.size() < length) {
+        break;
+      }
+      const bool is_element = elements_left_ > 0;
+      elements_left_ -= is_element ? 1 : 0;
+      elements_left_ += rest[0] == '*' ? std::max<std::int64_t>(count, 0) : 0;
+      if (elements_left_ > kBulkMax ||
+          (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers))) {
         return SIZE_MAX;
       }
       used += length;
@@ -111,7 +108,7 @@ class RedisCodec final : public Codec {
     if (line[0] == '-') {
       answer.kind = line.starts_with("-BUSY") ? AnswerKind::busy : AnswerKind::error;
       answer.text = std::string(line);
-    } else if (line == "$-1" || line == "_") {
+    } else if (line == "$-1" || line == "_" || line == "*0" || line == "*-1") {
       answer.kind = AnswerKind::absent;
     }
     answers.push_back(std::move(answer));
@@ -122,6 +119,7 @@ class RedisCodec final : public Codec {
   std::deque<base::Error> if_refused_;  // of each greeting that has no answer yet
   std::optional<base::Error> refusal_;
   std::deque<std::uint32_t> slots_;
+  std::int64_t elements_left_ = 0;  // of the arrays that have begun
 };
 
 }  // namespace

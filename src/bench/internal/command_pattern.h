@@ -1,0 +1,36 @@
+// A command of Redis whose words have places for what each request brings: __key__, __value__, and
+// __random__, which is twelve digits drawn anew for each place. Threads: one.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/prng.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ostraka::bench::internal {
+
+void append_bulk(std::string& out, base::ByteView bytes);
+
+class CommandPattern {
+ public:
+  CommandPattern(const std::vector<std::string>& words, std::uint64_t seed);
+
+  // Appends one request in RESP.
+  void encode(base::ByteView key, base::ByteView value, std::string& out);
+
+ private:
+  enum class Place : std::uint8_t { key, value, random, end_of_word };
+  struct Piece {
+    std::string text;
+    Place then = Place::end_of_word;
+  };
+
+  std::string head_;
+  std::vector<Piece> pieces_;
+  base::Prng prng_;
+  std::string word_;  // scratch
+};
+
+}  // namespace ostraka::bench::internal
