@@ -30,6 +30,7 @@ ostraka_module(
     internal/range_operations.cc
     internal/ranks.cc
     internal/record_cache.cc
+    internal/row_cache.cc
     internal/register_operations.cc
     internal/registers.cc
     internal/script_operations.cc
@@ -94,6 +95,8 @@ ostraka_module(
     internal/places.h
     internal/ranks.h
     internal/record_cache.h
+    internal/row_cache.h
+    internal/row_page.h
     internal/register_operations.h
     internal/registers.h
     internal/sessions.h
@@ -133,6 +136,7 @@ ostraka_module(
     places_test.cc
     ranks_test.cc
     record_cache_test.cc
+    row_cache_test.cc
     registers_test.cc
     script_test.cc
     session_test.cc

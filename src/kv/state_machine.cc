@@ -248,7 +248,10 @@ void StateMachine::release_memory() { impl_->state.release_memory(); }
 
 std::size_t StateMachine::waiting_bytes() const { return impl_->state.waiting_bytes(); }
 
-void StateMachine::share_memory() { impl_->state.cache.give_back(); }
+void StateMachine::share_memory() {
+  impl_->state.cache.give_back();
+  impl_->state.elements.cache().give_back();
+}
 
 bool StateMachine::collect_garbage(std::size_t max_keys) {
   return impl_->maintenance.collect_garbage(max_keys).value_or(false);

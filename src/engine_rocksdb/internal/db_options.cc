@@ -135,6 +135,11 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb::Options& options, por
     to.min_blob_size = kBlobBytesMin;
     to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, at each merge (blob_garbage.cc)
   }
+  if (family == port::Family::history) {
+    // Each new element is looked for first. Smaller than above: an idle node has it, too.
+    to.memtable_prefix_bloom_size_ratio = 0.005;
+    to.memtable_whole_key_filtering = true;
+  }
   return to;
 }
 

@@ -308,8 +308,11 @@ ElementWalk::ElementWalk(const Collection& collection, Part part, Direction dire
   std::string last = first;
   first.append(lower);
   last.append(upper);
-  cursor_.emplace(collection.keys_.state().elements, std::move(first),
-                  upper.empty() ? behind(collection.rows_, part) : std::move(last), direction);
+  // Lists and streams know where their rows begin; members are not removed in their order.
+  const bool keeps = part == Part::order || part == Part::counts;
+  cursor_.emplace(collection.keys_.state().elements, first,
+                  upper.empty() ? behind(collection.rows_, part) : std::move(last), direction,
+                  keeps ? ElementCursor::Keeping::yes : ElementCursor::Keeping::no);
 }
 
 ElementWalk ElementWalk::members_from(const Collection& collection, std::uint64_t place,

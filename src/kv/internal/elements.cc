@@ -47,6 +47,14 @@ void Elements::put(base::ByteView row, base::ByteView value) {
 }
 
 void Elements::remove(base::ByteView row) {
+  // What nothing below has needs no mark, which every walk would have to step over.
+  const auto found = pending_.find(row);
+  if (found != pending_.end() && !found->second.is_in_batch && !leaving_.contains(row) &&
+      cache_.is_known_absent(row)) {
+    pending_bytes_ -= row.size() + kNodeBytes + found->second.value.size();
+    pending_.erase(found);
+    return;
+  }
   Write& write = change(row, 0);
   write.value.clear();
   write.present = false;
@@ -63,6 +71,7 @@ void Elements::emit(port::WriteBatch& batch) {
       batch.remove(kElementFamily, row);
     }
     write.emitted = true;
+    write.is_in_batch = true;
   }
 }
 
@@ -72,13 +81,25 @@ void Elements::leave() {
   pending_bytes_ = 0;
 }
 
+void Elements::on_stored(Writes& writes) {
+  if (cache_.bytes() > 0) {
+    for (const auto& [row, write] : writes) {
+      cache_.written(row,
+                     write.present ? std::optional<base::ByteView>(write.value) : std::nullopt);
+    }
+  }
+  writes.clear();
+}
+
 void Elements::clear_pending() {
-  pending_.clear();
+  on_stored(pending_);
   pending_bytes_ = 0;
 }
 
 void Elements::clear() {
-  clear_pending();
+  cache_.clear();
+  pending_.clear();
+  pending_bytes_ = 0;
   leaving_.clear();
 }
 
@@ -95,17 +116,13 @@ void Elements::end_trial(Tried& tried) {
   std::swap(pending_, leaving_);
 }
 
-ElementCursor::ElementCursor(const Elements& elements, std::string lower, std::string upper,
-                             Direction direction)
+ElementCursor::ElementCursor(const Elements& elements, const std::string& lower,
+                             const std::string& upper, Direction direction, Keeping keeping)
     : forward_(direction == Direction::forward),
       pending_(layer_of(elements.pending_, lower, upper)),
-      leaving_(layer_of(elements.leaving_, lower, upper)) {
-  if (elements.engine_is_void_) {
-    upper = lower;
-  }
-  engine_ = elements.engine_.iterate(
-      {.family = kElementFamily, .lower = std::move(lower), .upper = std::move(upper)});
-  forward_ ? engine_->seek_first() : engine_->seek_last();
+      leaving_(layer_of(elements.leaving_, lower, upper)),
+      engine_(elements.cache_, lower, elements.engine_is_void_ ? lower : upper, forward_,
+              keeping == Keeping::yes) {
   settle();
 }
 
@@ -134,8 +151,6 @@ void ElementCursor::step(Layer& layer) const {
   }
 }
 
-void ElementCursor::step_engine() { forward_ ? engine_->next() : engine_->prev(); }
-
 // Where the next row is; of equal ones the newest counts.
 const Elements::Writes::value_type* ElementCursor::choose() {
   const auto is_before = [this](base::ByteView a, base::ByteView b) {
@@ -148,7 +163,7 @@ const Elements::Writes::value_type* ElementCursor::choose() {
     chosen = older;
     source_ = Source::leaving;
   }
-  if (engine_->valid() && (chosen == nullptr || is_before(engine_->key(), chosen->first))) {
+  if (engine_.valid() && (chosen == nullptr || is_before(engine_.key(), chosen->first))) {
     source_ = Source::engine;
     return nullptr;
   }
@@ -158,13 +173,13 @@ const Elements::Writes::value_type* ElementCursor::choose() {
 // Passes over the row, also where a layer below has it, older.
 void ElementCursor::pass() {
   if (source_ == Source::engine) {
-    step_engine();
+    engine_.step();
     return;
   }
   const bool is_pending = source_ == Source::pending;
   const base::ByteView row = top(is_pending ? pending_ : leaving_)->first;
-  if (engine_->valid() && engine_->key() == row) {
-    step_engine();
+  if (engine_.valid() && engine_.key() == row) {
+    engine_.step();
   }
   if (is_pending) {
     const auto* const older = top(leaving_);
@@ -191,13 +206,13 @@ void ElementCursor::advance() {
 
 base::ByteView ElementCursor::row() const {
   return source_ == Source::engine
-             ? engine_->key()
+             ? engine_.key()
              : base::ByteView(top(source_ == Source::pending ? pending_ : leaving_)->first);
 }
 
 base::ByteView ElementCursor::value() const {
   return source_ == Source::engine
-             ? engine_->value()
+             ? engine_.value()
              : base::ByteView(top(source_ == Source::pending ? pending_ : leaving_)->second.value);
 }
 

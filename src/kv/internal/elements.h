@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "kv/internal/row_cache.h"
 #include "model/ids.h"
 #include "port/engine.h"
 
@@ -25,7 +26,11 @@ inline constexpr port::Family kElementFamily = port::Family::history;
 
 class Elements {
  public:
-  explicit Elements(port::Engine& engine) : engine_(engine) {}
+  Elements(port::Engine& engine, std::size_t cache_bytes, base::Budget* budget)
+      : engine_(engine), cache_(engine, kElementFamily, cache_bytes, budget) {}
+
+  // To be cleared when the engine gets rows of living collections from anybody else.
+  [[nodiscard]] RowCache& cache() { return cache_; }
 
   // False when there is none. Errors: io_error, corruption.
   [[nodiscard]] base::Result<bool> get(base::ByteView row, std::string& value) const;
@@ -40,7 +45,7 @@ class Elements {
   void emit(port::WriteBatch& batch);
   // What waits is on its way to the engine, until has_left().
   void leave();
-  void has_left() { leaving_.clear(); }
+  void has_left() { on_stored(leaving_); }
   // The engine has what waited.
   void clear_pending();
   // Forgets what waits. With `engine_is_void` nothing in the engine counts, until the same is said
@@ -60,12 +65,15 @@ class Elements {
     std::string value;
     bool present = false;
     bool emitted = false;
+    bool is_in_batch = false;  // as it is, or as it was
   };
   using Writes = std::map<std::string, Write, std::less<>>;
 
   Write& change(base::ByteView row, std::size_t value_bytes);
+  void on_stored(Writes& writes);
 
   port::Engine& engine_;
+  mutable RowCache cache_;
   Writes pending_;
   Writes leaving_;
   std::size_t pending_bytes_ = 0;
@@ -146,16 +154,17 @@ class Orphans {
 class ElementCursor {
  public:
   enum class Direction : bool { forward, reverse };
+  enum class Keeping : bool { no, yes };  // row_cache.h
 
-  ElementCursor(const Elements& elements, std::string lower, std::string upper,
-                Direction direction);
+  ElementCursor(const Elements& elements, const std::string& lower, const std::string& upper,
+                Direction direction, Keeping keeping = Keeping::no);
   [[nodiscard]] bool valid() const { return source_ != Source::none; }
   void advance();
   // Valid until the next move.
   [[nodiscard]] base::ByteView row() const;
   [[nodiscard]] base::ByteView value() const;
   // What ended the walk. Errors: io_error, corruption.
-  [[nodiscard]] base::Status status() const { return engine_->status(); }
+  [[nodiscard]] base::Status status() const { return engine_.status(); }
 
  private:
   enum class Source : std::uint8_t { none, pending, leaving, engine };
@@ -169,7 +178,6 @@ class ElementCursor {
                                const std::string& upper) const;
   [[nodiscard]] const Elements::Writes::value_type* top(const Layer& layer) const;
   void step(Layer& layer) const;
-  void step_engine();
   // Null when the engine has the next row, or nobody.
   [[nodiscard]] const Elements::Writes::value_type* choose();
   void pass();
@@ -179,7 +187,7 @@ class ElementCursor {
   Source source_ = Source::none;
   Layer pending_;
   Layer leaving_;
-  std::unique_ptr<port::EngineIterator> engine_;
+  StoredRows engine_;
 };
 
 }  // namespace ostraka::kv

@@ -46,7 +46,7 @@ void thaw(ShardState& state) {
 }
 
 base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
-  state.cache.clear();  // what it says of these keys may be from before a split
+  state.clear_caches();  // what they say of these keys may be from before a split
   state.orphans.reset();
   std::string record;
   const std::string right_key = meta_key(merge.other, MetaKind::merge);

@@ -16,6 +16,8 @@ namespace ostraka::kv {
 namespace {
 
 constexpr std::uint8_t kFormatVersion = kMetaFormatVersion;
+// Of the default it holds the ranks of ten million members.
+constexpr std::size_t kCachePartOfRows = 5;
 
 }  // namespace
 
@@ -25,7 +27,7 @@ ShardState::ShardState(model::ShardId shard_in, port::Engine& engine_in, Session
       engine(engine_in),
       limits(limits_in),
       options(std::move(options_in)),
-      elements(engine_in),
+      elements(engine_in, options.cache_bytes / kCachePartOfRows, options.cache_budget),
       cache(options.cache_bytes, options.cache_budget),
       batch(engine_in.new_batch()),
       applied_key_(meta_key(shard_in, MetaKind::applied)),
@@ -204,7 +206,7 @@ void ShardState::let_go() {
   OSTRAKA_ASSERT(merge.freeze.has_value(), "only a frozen shard is absorbed");
   merge.freeze->absorbed = true;
   extent.set_frozen(true, true);
-  cache.clear();
+  clear_caches();
   orphans.reset();  // rows there are the other shard's business
 }
 
@@ -292,7 +294,7 @@ void ShardState::release_memory() {
   }
   pending = {};
   leaving = {};
-  cache.clear();
+  clear_caches();
   batch = engine.new_batch();
   leaving_batch_ = engine.new_batch();
   order_ = {};

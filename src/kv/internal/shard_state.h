@@ -50,6 +50,10 @@ class ShardState {
   [[nodiscard]] base::Status settle();
   // Everything goes to the engine, and what is remembered of it is forgotten.
   void release_memory();
+  void clear_caches() {
+    cache.clear();
+    elements.cache().clear();
+  }
   // Not handed over yet.
   [[nodiscard]] std::size_t waiting_bytes() const {
     return pending.bytes() + elements.bytes() + batch->bytes();
