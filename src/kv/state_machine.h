@@ -58,6 +58,9 @@ struct StateMachineOptions {
   // less per key. One of this size takes three or four milliseconds, on a pool thread; the reactor
   // waits for it when twice as much has come meanwhile. 0 = at once, by the reactor.
   std::size_t write_behind_bytes = std::size_t{1} << 20;
+  // What all shards of a node let wait together. Without it, shards under an even load would each
+  // reach their bound in the same moment, and the node would stand for all of them.
+  base::Budget* write_behind_budget = nullptr;
   // For records that were read or written lately, taken as it is needed; 0 = none. Results do not
   // depend on it. A million records of 256 bytes fit the default.
   std::size_t cache_bytes = std::size_t{320} << 20;

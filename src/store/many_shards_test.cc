@@ -55,12 +55,30 @@ TEST(ShardWalk, LeavesTurnsToOthersAndVisitsEverybodyOnce) {
   }
 }
 
-// What waits for the engine is up to a megabyte of each shard: in one turn a second's pause.
+// Under an even load each would hand its megabyte over in the same moment.
+TEST(ManyShards, LetNoMoreWaitForTheEngineThanOneMay) {
+  constexpr std::uint32_t kShards = 12;
+  ClusterOptions options;
+  options.nodes = 1;
+  options.shards = kShards;
+  Cluster cluster(std::move(options));
+  for (int round = 0; round < 10; ++round) {
+    put_in_each(cluster, kShards, std::to_string(round), 20'000);
+    std::size_t waiting = 0;
+    for (std::uint32_t shard = 1; shard <= kShards; ++shard) {
+      waiting += cluster.replica(kNode, model::ShardId(shard))->state_machine().waiting_bytes();
+    }
+    ASSERT_LE(waiting, SharedBytes().write_behind) << round;
+  }
+}
+
+// What thousands of shards let wait would be a long pause in one turn.
 TEST(ManyShards, ACheckpointTakesWhatTheyHaveAppliedInSteps) {
   constexpr std::uint32_t kShards = 6;
   ClusterOptions options;
   options.nodes = 1;
   options.shards = kShards;
+  options.store.shared.write_behind = 8U << 20;
   Cluster cluster(std::move(options));
   put_in_each(cluster, kShards, "k", 200'000);
   Machine& machine = cluster.machine(kNode);
@@ -100,6 +118,7 @@ TEST(ManyShards, AnEngineThatIsReopenedBetweenTheStepsHasNothingOfWhatItGotBefor
   options.shards = kShards;
   options.store.log_keep_entries = 0;
   options.store.log_history_bytes = 0;
+  options.store.shared.write_behind = 8U << 20;
   Cluster cluster(std::move(options));
   put_in_each(cluster, kShards, "k", 200'000);
   Machine& machine = cluster.machine(kNode);

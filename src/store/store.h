@@ -48,6 +48,9 @@ struct SharedBytes {
   std::size_t records = 320U << 20;
   // Log behind the checkpoint, for members that lag.
   std::size_t kept_log = 512U << 20;
+  // Applied, and not handed to the engine. Higher: the engine takes a key for less, and commands
+  // wait longer behind each piece. A quarter of it costs pipelines a fifth of their rate.
+  std::size_t write_behind = 1U << 20;
 };
 
 using protocol::ProtocolParts;

@@ -29,7 +29,7 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
   OSTRAKA_TRY(make_room());  // nothing new while the engine does not take what waits
   for (const port::LogEntry& entry : entries) {
     OSTRAKA_TRY(apply_one(entry, listener));
-    if (state_.waiting_bytes() > state_.options.write_behind_bytes) {
+    if (state_.is_write_due()) {
       deliver(listener);
       OSTRAKA_TRY(make_room());
     }
@@ -41,7 +41,7 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
 // The reactor waits for the engine when as much again has come meanwhile.
 base::Status Applier::make_room() {
   const std::size_t limit = state_.options.write_behind_bytes;
-  if (state_.waiting_bytes() <= limit) {
+  if (!state_.is_write_due()) {
     return {};
   }
   if (limit == 0) {

@@ -18,6 +18,8 @@ namespace {
 constexpr std::uint8_t kFormatVersion = kMetaFormatVersion;
 // Of the default it holds the ranks of ten million members.
 constexpr std::size_t kCachePartOfRows = 5;
+// However many shards there are: a write of less would cost more than its keys.
+constexpr std::size_t kWaitingBytesMin = std::size_t{8} << 10;
 
 }  // namespace
 
@@ -243,6 +245,13 @@ base::Status ShardState::check_epoch() const {
   return {};
 }
 
+bool ShardState::is_write_due() {
+  const std::size_t bytes = waiting_bytes();
+  waiting_share_.hold(bytes);
+  return bytes > options.write_behind_bytes ||
+         (bytes > kWaitingBytesMin && bytes > waiting_share_.allowance());
+}
+
 base::Status ShardState::write() {
   OSTRAKA_TRY(check_epoch());
   OSTRAKA_TRY(settle());
@@ -254,6 +263,7 @@ base::Status ShardState::write() {
   batch->clear();
   pending.clear();
   elements.clear_pending();
+  waiting_share_.hold(0);
   set_void(false, leaving_voids_);
   stored_index = applied.index;
   return {};
@@ -264,6 +274,7 @@ void ShardState::begin_write() {
   emit_pending();
   std::swap(pending, leaving);
   elements.leave();
+  waiting_share_.hold(0);
   std::swap(batch, leaving_batch_);
   set_void(false, batch_voids_);
   leaving_index_ = applied.index;

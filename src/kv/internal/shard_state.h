@@ -58,6 +58,8 @@ class ShardState {
   [[nodiscard]] std::size_t waiting_bytes() const {
     return pending.bytes() + elements.bytes() + batch->bytes();
   }
+  // Whether that is more than the shard may let wait, by its own bound or by that of the node.
+  [[nodiscard]] bool is_write_due();
   // io_error when the engine was opened anew since load(): it may hold less than was applied.
   [[nodiscard]] base::Status check_epoch() const;
   // format_unknown when this program is too old for a cluster at this version.
@@ -152,6 +154,7 @@ class ShardState {
   mutable bool met_overdue_ = false;  // by it
   bool reading_ = false;
   std::uint64_t epoch_ = 0;  // of the engine, at load()
+  base::BudgetShare waiting_share_{options.write_behind_budget};
   std::vector<Slot*> order_;
   model::LogIndex emitted_;  // the applied index in the batch
   model::LogIndex version_;

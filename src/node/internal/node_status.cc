@@ -96,7 +96,8 @@ void shared_gauge(MetricsText& out, std::string_view name, std::string_view help
   for (const auto& [of, value] : {std::pair{"proposals", bytes.proposals},
                                   {"log_cache", bytes.log_cache},
                                   {"records", bytes.records},
-                                  {"kept_log", bytes.kept_log}}) {
+                                  {"kept_log", bytes.kept_log},
+                                  {"write_behind", bytes.write_behind}}) {
     const base::MetricLabel label{"of", of};
     out.gauge({name, help}, static_cast<double>(value), {&label, 1});
   }

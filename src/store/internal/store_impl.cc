@@ -220,6 +220,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   kv::StateMachineOptions timed_options = state_options;
   timed_options.now = [&executor = environment_.executor] { return executor.now(); };
   timed_options.cache_budget = &budgets_.records;
+  timed_options.write_behind_budget = &budgets_.write_behind;
   auto state = std::make_unique<kv::StateMachine>(shard, environment_.engine, options_.sessions,
                                                   std::move(timed_options));
   OSTRAKA_ASSIGN(const kv::AppliedState applied, state->load());
