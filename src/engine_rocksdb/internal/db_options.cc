@@ -17,6 +17,9 @@ namespace ostraka::engine_rocksdb {
 namespace {
 
 constexpr int kLevels = 7;
+// A filter takes a block of memory in a family that is empty, too. Of a smaller write buffer that
+// is so much that RocksDB would refuse writes before stats() says that it stalls.
+constexpr std::size_t kFilteredBufferMin = std::size_t{8} << 20;
 
 void set_table_options(rocksdb::Options& to, const Options& options) {
   rocksdb::BlockBasedTableOptions table;
@@ -135,7 +138,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb::Options& options, por
     to.min_blob_size = kBlobBytesMin;
     to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, at each merge (blob_garbage.cc)
   }
-  if (family == port::Family::history) {
+  if (family == port::Family::history && options.write_buffer_size >= kFilteredBufferMin) {
     // Each new element is looked for first. Smaller than above: an idle node has it, too.
     to.memtable_prefix_bloom_size_ratio = 0.005;
     to.memtable_whole_key_filtering = true;
