@@ -80,6 +80,13 @@ TEST_F(SortedSetCommands, RangesAreByIndexScoreOrName) {
          "BYLEX\r\n"}});
 }
 
+TEST_F(SortedSetCommands, NoNameOutsideTheRangeIsGivenOrRemovedWhateverTheScores) {
+  client->command("ZADD z 1 a 2 z 3 b 4 c 5 d");
+  expect("ZRANGEBYLEX z [a [c", {"a", "b", "c"});
+  client->command("ZREMRANGEBYLEX z [a [c");
+  expect("ZRANGE z 0 -1", {"z", "d"});
+}
+
 TEST_F(SortedSetCommands, OfALargeOneEveryIndexIsFound) {
   std::vector<std::string> words = {"ZADD", "z"};
   for (int i = 0; i < 2000; ++i) {

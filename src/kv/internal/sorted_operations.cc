@@ -51,6 +51,18 @@ std::uint64_t count_of(base::ByteView list) {
   return count;
 }
 
+// Where names do not rise with the scores, any may lie between the places of the two bounds.
+// ZREMRANGEBYLEX would remove members that nobody has named.
+void drop_other_names(base::ByteView range, std::vector<Scored>& members) {
+  codec::ListReader bounds(range);
+  base::ByteView lower;
+  base::ByteView upper;
+  const bool has_upper = bounds.next(lower) && bounds.next(upper);
+  std::erase_if(members, [&](const Scored& member) {
+    return member.name < lower || (has_upper && member.name >= upper);
+  });
+}
+
 // What a member's score becomes; nothing: it stays as it is.
 std::optional<double> judge(std::uint32_t flags, std::optional<double> old, double score) {
   if (!old.has_value()) {
@@ -122,6 +134,9 @@ base::Result<bool> SortedOperations::read(const SortedSet& set, const Operation&
     bytes += sizeof(Scored) + codec::kScoreBytes + member.name.size();
   }
   if (members.size() <= kElementsMax && bytes <= kAnswerBytesMax) {
+    if (has_flag(operation, codec::kSortedByName)) {
+      drop_other_names(operation.value, members);
+    }
     return true;
   }
   out.failure(Failure::too_many_elements);
