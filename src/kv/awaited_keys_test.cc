@@ -65,6 +65,13 @@ TEST_F(Awaited, AKeyIsAwaitedOnAfterItsKeyspaceWasEmptied) {
   EXPECT_EQ(told(), Keys{number});
 }
 
+TEST_F(Awaited, ManyFlushesOfOneCommandAreToldOnce) {
+  const std::uint64_t number = await("k");
+  const Operation flush = op(OpCode::flush_keyspace);
+  replica_.run({flush, flush, flush});
+  EXPECT_EQ(told(), Keys{number});
+}
+
 TEST_F(Awaited, AKeyIsAwaitedInItsKeyspaceWhoseKeysWereSwapped) {
   const std::uint64_t number = await("k");
   Operation swap = op(OpCode::swap_keyspaces);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <iterator>
 #include <ranges>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
@@ -40,9 +41,13 @@ void AwaitedKeys::look_at(base::ByteView stored_key) {
   }
 }
 
-void AwaitedKeys::note_all() {
-  std::ranges::copy(waits_for_ | std::views::keys, std::back_inserter(written_));
-  std::ranges::sort(written_);
+std::vector<std::uint64_t> AwaitedKeys::take_written() {
+  if (std::exchange(all_written_, false)) {
+    written_.clear();
+    std::ranges::copy(waits_for_ | std::views::keys, std::back_inserter(written_));
+    std::ranges::sort(written_);
+  }
+  return std::exchange(written_, {});
 }
 
 }  // namespace ostraka::kv

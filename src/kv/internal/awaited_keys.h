@@ -11,7 +11,6 @@
 
 #include <cstdint>
 #include <unordered_map>
-#include <utility>
 #include <vector>
 
 namespace ostraka::kv {
@@ -33,9 +32,9 @@ class AwaitedKeys {
     }
   }
   // Any of them may have another value now.
-  void note_all();
-  [[nodiscard]] bool has_written() const { return !written_.empty(); }
-  [[nodiscard]] std::vector<std::uint64_t> take_written() { return std::exchange(written_, {}); }
+  void note_all() { all_written_ = !waits_for_.empty(); }
+  [[nodiscard]] bool has_written() const { return all_written_ || !written_.empty(); }
+  [[nodiscard]] std::vector<std::uint64_t> take_written();
 
  private:
   void look_at(base::ByteView stored_key);
@@ -43,6 +42,8 @@ class AwaitedKeys {
   const Keyspaces& keyspaces_;
   std::unordered_map<std::uint64_t, std::uint32_t> waits_for_;  // how many do
   std::vector<std::uint64_t> written_;                          // each once in a row
+  // Listed when asked: a transaction may flush thousands of times while thousands are awaited.
+  bool all_written_ = false;
 };
 
 }  // namespace ostraka::kv
