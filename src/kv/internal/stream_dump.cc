@@ -18,7 +18,6 @@ class StreamDump final : public ValueDump {
 
   base::Status open(model::KeyspaceId keyspace, base::ByteView key, std::string& out) override {
     OSTRAKA_TRY(stream_.open(keyspace, key));
-    OSTRAKA_ASSIGN(groups_, StreamGroup::names(stream_));
     rdb::append_stream_form(out);
     walk_entries(&StreamDump::count_entry);
     return {};
@@ -68,7 +67,9 @@ class StreamDump final : public ValueDump {
       rdb::append_stream_state(
           stream_.size(), head.first,
           {.last = head.last, .removed = head.max_removed, .added = head.added}, out);
-      rdb::append_length(groups_.size(), out);
+      groups_left_ = head.groups;
+      rdb::append_length(groups_left_, out);
+      groups_.emplace(StreamGroup::walk_groups(stream_));
       next_ = &StreamDump::write_group;
       return check_end(entries_->status(), left_);
     }
@@ -85,14 +86,14 @@ class StreamDump final : public ValueDump {
   }
 
   base::Status write_group(std::string& out) {
-    if (groups_done_ == groups_.size()) {
+    if (!groups_->valid()) {
       next_ = nullptr;
-      return {};
+      return check_end(groups_->status(), groups_left_);
     }
-    group_.emplace(stream_, groups_[groups_done_++]);
+    group_.emplace(stream_, StreamGroup::name_at(*groups_));
+    --groups_left_;
+    groups_->next();
     OSTRAKA_TRY(group_->load());
-    OSTRAKA_ASSIGN(consumers_, group_->consumers());
-    consumers_done_ = 0;
     const StreamGroup::Head& head = group_->head();
     left_ = head.pending;
     rdb::append_group_head({.name = group_->name(), .last = head.last, .read = head.read}, left_,
@@ -104,7 +105,9 @@ class StreamDump final : public ValueDump {
 
   base::Status write_pending(std::string& out) {
     if (!pending_->valid()) {
-      rdb::append_length(consumers_.size(), out);
+      consumers_left_ = group_->head().consumers;
+      rdb::append_length(consumers_left_, out);
+      consumers_.emplace(group_->walk_consumers());
       next_ = &StreamDump::write_consumer;
       return check_end(pending_->status(), left_);
     }
@@ -117,14 +120,16 @@ class StreamDump final : public ValueDump {
   }
 
   base::Status write_consumer(std::string& out) {
-    if (consumers_done_ == consumers_.size()) {
+    if (!consumers_->valid()) {
       next_ = &StreamDump::write_group;
-      return {};
+      return check_end(consumers_->status(), consumers_left_);
     }
-    const std::uint64_t number = consumers_[consumers_done_++];
-    OSTRAKA_ASSIGN(const GroupConsumer* const consumer, group_->consumer(number));
-    left_ = consumer->pending;
-    rdb::append_consumer({.name = consumer->name, .seen_ms = consumer->seen_ms}, left_, out);
+    const std::uint64_t number = StreamGroup::number_at(*consumers_);
+    --consumers_left_;
+    consumers_->next();
+    OSTRAKA_ASSIGN(const GroupConsumer consumer, group_->read_consumer(number));
+    left_ = consumer.pending;
+    rdb::append_consumer({.name = consumer.name, .seen_ms = consumer.seen_ms}, left_, out);
     pending_.emplace(group_->walk({}, number));
     next_ = &StreamDump::write_owned;
     return {};
@@ -149,11 +154,11 @@ class StreamDump final : public ValueDump {
   std::uint64_t pieces_ = 0;
   rdb::PieceSize size_;
   std::vector<rdb::StreamEntry> piece_;
-  std::vector<std::string> groups_;
-  std::size_t groups_done_ = 0;
+  std::optional<ElementWalk> groups_;
+  std::uint64_t groups_left_ = 0;
   std::optional<StreamGroup> group_;
-  std::vector<std::uint64_t> consumers_;
-  std::size_t consumers_done_ = 0;
+  std::optional<ElementWalk> consumers_;
+  std::uint64_t consumers_left_ = 0;
   std::optional<StreamGroup::Walk> pending_;
 };
 

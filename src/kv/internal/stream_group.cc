@@ -234,13 +234,16 @@ base::Status StreamGroup::sweep(Stream& stream) {
   return {};
 }
 
+ElementWalk StreamGroup::walk_groups(const Stream& stream) {
+  const std::string first(1, static_cast<char>(Row::group));
+  return {stream.collection(), Part::others, ElementWalk::Direction::forward, first, behind(first)};
+}
+
 base::Result<std::vector<std::string>> StreamGroup::names(const Stream& stream) {
   std::vector<std::string> names;
-  const std::string first(1, static_cast<char>(Row::group));
-  ElementWalk walk(stream.collection(), Part::others, ElementWalk::Direction::forward, first,
-                   behind(first));
+  ElementWalk walk = walk_groups(stream);
   for (; walk.valid() && names.size() <= kElementsMax; walk.next()) {
-    names.emplace_back(walk.key().substr(1));
+    names.emplace_back(name_at(walk));
   }
   OSTRAKA_TRY(walk.status());
   return names;
@@ -252,21 +255,26 @@ base::Result<std::optional<std::uint64_t>> StreamGroup::find_consumer(base::Byte
   return value.has_value() ? std::optional(base::Reader(*value).varint()) : std::nullopt;
 }
 
+base::Result<GroupConsumer> StreamGroup::read_consumer(std::uint64_t number) {
+  OSTRAKA_ASSIGN(const auto value,
+                 stream_.collection().find(Part::others, consumer_key(head_.number, number)));
+  base::Reader in(value.value_or(base::ByteView()));
+  GroupConsumer consumer;
+  consumer.name = in.bytes();
+  consumer.seen_ms = static_cast<std::int64_t>(in.varint());
+  consumer.pending = in.varint();
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::corruption, "consumer of a stream");
+  }
+  return consumer;
+}
+
 base::Result<StreamGroup::Loaded*> StreamGroup::load_consumer(std::uint64_t number) {
   const auto [place, is_new] = consumers_.try_emplace(number);
-  Loaded& loaded = place->second;
   if (is_new) {
-    OSTRAKA_ASSIGN(const auto value,
-                   stream_.collection().find(Part::others, consumer_key(head_.number, number)));
-    base::Reader in(value.value_or(base::ByteView()));
-    loaded.consumer.name = in.bytes();
-    loaded.consumer.seen_ms = static_cast<std::int64_t>(in.varint());
-    loaded.consumer.pending = in.varint();
-    if (!in.finished()) {
-      return base::fail(base::ErrorCode::corruption, "consumer of a stream");
-    }
+    OSTRAKA_ASSIGN(place->second.consumer, read_consumer(number));
   }
-  return &loaded;
+  return &place->second;
 }
 
 base::Result<const GroupConsumer*> StreamGroup::consumer(std::uint64_t number) {
@@ -274,13 +282,16 @@ base::Result<const GroupConsumer*> StreamGroup::consumer(std::uint64_t number) {
   return &loaded->consumer;
 }
 
+ElementWalk StreamGroup::walk_consumers() const {
+  const std::string first = row_key(Row::name, head_.number);
+  return {stream_.collection(), Part::others, ElementWalk::Direction::forward, first, behind(first)};
+}
+
 base::Result<std::vector<std::uint64_t>> StreamGroup::consumers() const {
   std::vector<std::uint64_t> numbers;
-  const std::string first = row_key(Row::name, head_.number);
-  ElementWalk walk(stream_.collection(), Part::others, ElementWalk::Direction::forward, first,
-                   behind(first));
+  ElementWalk walk = walk_consumers();
   for (; walk.valid() && numbers.size() <= kElementsMax; walk.next()) {
-    numbers.push_back(base::Reader(walk.value()).varint());
+    numbers.push_back(number_at(walk));
   }
   OSTRAKA_TRY(walk.status());
   return numbers;

@@ -65,8 +65,13 @@ class StreamGroup {
   [[nodiscard]] base::Status save();
   // Removes some rows of groups that are gone.
   [[nodiscard]] static base::Status sweep(Stream& stream);
-  // Names of all groups, in order.
+  // Names of all groups, in order; it ends with one more than kElementsMax.
   [[nodiscard]] static base::Result<std::vector<std::string>> names(const Stream& stream);
+  // The same however many there are: name_at() of each row. Writing ends it.
+  [[nodiscard]] static ElementWalk walk_groups(const Stream& stream);
+  [[nodiscard]] static base::ByteView name_at(const ElementWalk& groups) {
+    return groups.key().substr(1);
+  }
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const Head& head() const { return head_; }
@@ -78,8 +83,15 @@ class StreamGroup {
   [[nodiscard]] base::Result<std::optional<std::uint64_t>> find_consumer(base::ByteView name);
   // Of a number that find_consumer() or an entry has given.
   [[nodiscard]] base::Result<const GroupConsumer*> consumer(std::uint64_t number);
-  // Numbers of all, in the order of their names.
+  // The same as it is stored, and without keeping it.
+  [[nodiscard]] base::Result<GroupConsumer> read_consumer(std::uint64_t number);
+  // Numbers of all, in the order of their names; it ends with one more than kElementsMax.
   [[nodiscard]] base::Result<std::vector<std::uint64_t>> consumers() const;
+  // The same however many there are: number_at() of each row. Writing ends it.
+  [[nodiscard]] ElementWalk walk_consumers() const;
+  [[nodiscard]] static std::uint64_t number_at(const ElementWalk& consumers) {
+    return base::Reader(consumers.value()).varint();
+  }
   // The one of this name, new if need be, seen now.
   [[nodiscard]] base::Result<std::uint64_t> meet_consumer(base::ByteView name, std::int64_t now_ms);
   // With all that it has. False: that is more than one operation may remove.
