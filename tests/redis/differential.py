@@ -144,8 +144,6 @@ class Pair:
             pairs = [sorted(zip((c.raw for c in r.content[::2]), (c.raw for c in r.content[1::2])))
                      for r in (ours, redis)]
             return "equal" if pairs[0] == pairs[1] else "different"
-        if name == b"object|freq" and ours.raw.split(b".")[0] == redis.raw.split(b".")[0]:
-            return "equal"  # object-idletime: the advice is another
         refused = b"-ERR CONFIG SET failed "
         if name == b"config|set" and ours.raw.startswith(refused) and redis.raw.startswith(refused):
             return "equal"  # config: which values a name takes

@@ -183,9 +183,9 @@ bool write_of_presence(Render render, const ResultValue& value, RespWriter& repl
     reply.integer(0);
   } else {
     reply.error(
-        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Nothing is "
-        "evicted here, so reads are not counted: `ostraka shard list` names hot keys, MONITOR "
-        "shows what is asked.");
+        "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note "
+        "that when switching between policies at runtime LRU and LFU data will take some time to "
+        "adjust.");
   }
   return true;
 }
