@@ -195,6 +195,35 @@ TEST_F(PlacingTest, AStepThatWasJudgedByOtherMembersIsRefused) {
   EXPECT_EQ(outcome_by(now), "done");
 }
 
+TEST_F(PlacingTest, AStepOfAControllerThatHasASuccessorIsRefused) {
+  start_cluster();
+  create_slots(R"("shards":1)");
+  const std::size_t deposed = *leader();
+  const model::Term before = home_term(store(deposed));
+  const std::size_t successor = (deposed + 1) % 3;
+  store(deposed)
+      .find(model::kHomeShard)
+      ->transfer_leadership(machines_[successor]->node->id(), [](const base::Status&) {});
+  ASSERT_TRUE(run_until([&] { return leader() == successor; }));
+  fill(18, 1);
+  const std::size_t leading = who_leads();
+  const model::Member heir =
+      store(leading).find(kFirst)->protocol().configuration().voters[(leading + 1) % 3];
+  const auto outcome_in = [&](model::Term term) {
+    const ShardStep sent{.kind = ShardStepKind::transfer,
+                         .shard = kFirst,
+                         .nodes = {{heir.id, heir.incarnation}},
+                         .controller = term};
+    std::optional<base::Status> outcome;
+    carry_out(store(leading), decode_shard_step(encode(sent)).value(),
+              [&outcome](base::Status status) { outcome = std::move(status); });
+    EXPECT_TRUE(run_until([&outcome] { return outcome.has_value(); }));
+    return outcome->has_value() ? "done" : base::name_of(outcome->error().code);
+  };
+  EXPECT_EQ(outcome_in(before), "stale_epoch");
+  EXPECT_EQ(outcome_in(home_term(store(successor))), "done");
+}
+
 TEST_F(PlacingTest, AStepThatComesAgainIsLoggedOnce) {
   start_cluster();
   create_slots(R"("shards":3)");

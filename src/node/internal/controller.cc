@@ -329,7 +329,14 @@ void Controller::send(const ShardStep& step, const std::string& reason) {
   });
 }
 
-void Controller::ask(const ShardStep& step, std::move_only_function<void(base::Status)> on_done) {
+void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)> on_done) {
+  if (!leads()) {  // what it planned while it led must not go out under its successor's term
+    on_done(base::fail(base::ErrorCode::not_leader));
+    return;
+  }
+  if (can_merge()) {  // older members know no terms in steps
+    step.controller = home_term(parts_.store);
+  }
   changing_[step.shard] = parts_.executor.now() + kStepLimit;
   admin_->ask_step(parts_.reports.leader_of(step.shard), step,
                    [this, alive = std::weak_ptr<bool>(alive_), shard = step.shard,

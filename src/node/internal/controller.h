@@ -61,7 +61,7 @@ class Controller {
   // There is something new to do: does not wait for its next round.
   void hurry();
   // A step that an operator wants.
-  void ask(const ShardStep& step, std::move_only_function<void(base::Status)> on_done);
+  void ask(ShardStep step, std::move_only_function<void(base::Status)> on_done);
   // For how long nothing was heard of a node; since this node leads at most.
   [[nodiscard]] base::Duration silence_of(model::NodeId node) const;
   // For the shards of a new keyspace. Errors: no_quorum (no node is there).

@@ -11,6 +11,7 @@ namespace ostraka::node {
 namespace {
 
 constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kVersionWithController = 2;
 constexpr std::size_t kNodeBytesMin = 1 + 8;
 
 using Target = base::Result<replica::Target>;
@@ -87,11 +88,20 @@ base::Status check(const model::Configuration& target, const model::Configuratio
 
 }  // namespace
 
+model::Term home_term(store::Store& store) {
+  const replica::Replica* home = store.find(model::kHomeShard);
+  return home == nullptr ? model::Term() : home->protocol().status().term;
+}
+
 std::string encode(const ShardStep& step) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kVersion);
+  const bool has_controller = step.controller != model::Term();
+  writer.u8(has_controller ? kVersionWithController : kVersion);
   writer.u8(static_cast<std::uint8_t>(step.kind));
+  if (has_controller) {
+    writer.varint(step.controller.value());
+  }
   writer.varint(step.shard.value());
   writer.u64(step.configuration);
   writer.varint(step.nodes.size());
@@ -120,11 +130,14 @@ base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t version = in.u8();
   const std::uint8_t kind = in.u8();
-  if (in.ok() && (version != kVersion || kind < 1 || kind > 6)) {
+  if (in.ok() && (version < kVersion || version > kVersionWithController || kind < 1 || kind > 6)) {
     return base::fail(base::ErrorCode::format_unknown, "step of a shard");
   }
   ShardStep step;
   step.kind = static_cast<ShardStepKind>(kind);
+  if (version == kVersionWithController) {
+    step.controller = model::Term(in.varint());
+  }
   step.shard = model::ShardId(in.varint());
   step.configuration = in.u64();
   const std::uint64_t count = in.varint();
@@ -159,6 +172,12 @@ void carry_out(store::Store& store, const ShardStep& step,
   replica::Replica* replica = store.find(step.shard);
   if (replica == nullptr || !replica->leads()) {
     on_done(base::fail(base::ErrorCode::not_leader));
+    return;
+  }
+  // Members that have changed and changed back have the fingerprint of before: by it alone, a
+  // controller that was paused could undo what the one after it has done.
+  if (step.controller != model::Term() && step.controller < home_term(store)) {
+    on_done(base::fail(base::ErrorCode::stale_epoch, "another node controls the cluster by now"));
     return;
   }
   const model::Configuration& now = replica->protocol().configuration();

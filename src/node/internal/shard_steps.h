@@ -1,10 +1,10 @@
 // What the leader of a shard does when the controller, or an operator, asks: one change of its
 // group's membership, or of its own leadership.
 //
-// A step names the configuration that it was judged by, and is refused when that is not the newest:
-// of two controllers that both believe in themselves one comes too late. What would leave the shard
-// without a majority that answers, or give a vote to a copy that lags, is refused here, whatever
-// the picture said. Threads: one reactor.
+// A step names the configuration that it was judged by and its controller's term, and is refused
+// when either is not the newest: of two controllers that both believe in themselves one comes too
+// late. What would leave the shard without a majority that answers, or give a vote to a copy that
+// lags, is refused here, whatever the picture said. Threads: one reactor.
 #pragma once
 
 #include "base/bytes.h"
@@ -41,14 +41,19 @@ struct ShardStep {
   // Of the bounds that a split was judged by; 0: whichever.
   model::Epoch epoch = {};
   std::optional<codec::ShardMerge> merge = {};
+  // In which its sender led the home shard; 0: the step is not a controller's.
+  model::Term controller = {};
   friend bool operator==(const ShardStep&, const ShardStep&) = default;
 };
+
+// The highest that this node has heard of.
+[[nodiscard]] model::Term home_term(store::Store& store);
 
 [[nodiscard]] std::string encode(const ShardStep& step);
 [[nodiscard]] base::Result<ShardStep> decode_shard_step(base::ByteView encoded);
 
-// All but `merge`. Errors: not_leader, stale_epoch (another configuration), busy (the shard is
-// being merged), those of the change.
+// All but `merge`. Errors: not_leader, stale_epoch (another configuration or controller), busy
+// (the shard is being merged), those of the change.
 void carry_out(store::Store& store, const ShardStep& step,
                std::move_only_function<void(base::Status)> on_done);
 
