@@ -155,7 +155,7 @@ ostraka_module(
     internal/topologies.cc
     machine.cc
     message_control.cc
-    mutants.cc
+    planted_bugs.cc
     observer.cc
     operator.cc
     pieces.cc
@@ -174,7 +174,7 @@ ostraka_module(
     faults.h
     machine.h
     message_control.h
-    mutants.h
+    planted_bugs.h
     observer.h
     operator.h
     pieces.h

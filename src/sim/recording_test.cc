@@ -4,7 +4,7 @@
 
 #include "lab/core/export.h"
 #include "lab/testing/record_rules.h"
-#include "sim/mutants.h"
+#include "sim/planted_bugs.h"
 #include "sim/runner.h"
 #include "sim/scenario.h"
 
@@ -21,14 +21,14 @@ using base::Instant;
 
 Instant at_ms(std::int64_t ms) { return Instant() + Duration::milliseconds(ms); }
 
-RunResult run(const std::string& name, const std::string& mutant,
+RunResult run(const std::string& name, const std::string& bug,
               std::optional<Recording::Window> window) {
   for (const auto& [each, text] : builtin_scenarios()) {
     if (each == name) {
       RunOptions options;
       options.window = window;
-      if (!mutant.empty()) {
-        options.bug = parse_mutant(mutant).value();
+      if (!bug.empty()) {
+        options.bug = parse_bug(bug).value();
       }
       return run_scenario(parse_scenario(name, text).value(), options).value();
     }
@@ -48,11 +48,11 @@ std::size_t count(const lab::Record& record, lab::EventKind kind) {
 }
 
 TEST(Recording, AFailedRunShowsItsViolation) {
-  for (const auto& [scenario, mutant, rule] :
+  for (const auto& [scenario, bug, rule] :
        {std::tuple{"s2_vote_power", "raft:vote_before_durable", "R1"},
         std::tuple{"d1_ack_power", "raft:ack_before_durable", "R7"},
         std::tuple{"zab_overflow", "zab:ignore_counter_limit", "Z6"}}) {
-    const RunResult result = run(scenario, mutant, Recording::Window{});
+    const RunResult result = run(scenario, bug, Recording::Window{});
     ASSERT_TRUE(result.record.has_value());
     const lab::Record& record = *result.record;
     EXPECT_EQ(lab::broken_rules(lab::to_json(record)), std::vector<std::string>{});

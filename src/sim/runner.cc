@@ -4,7 +4,7 @@
 #include "sim/faults.h"
 #include "sim/internal/fault_pairs.h"
 #include "sim/internal/topologies.h"
-#include "sim/mutants.h"
+#include "sim/planted_bugs.h"
 #include "sim/schedule.h"
 
 #include <algorithm>

@@ -227,8 +227,8 @@ class Parser {
     if (key == "topologies") {
       return take_topologies(words);
     }
-    if (key == "mutant") {
-      return take_mutant(words);
+    if (key == "planted" || key == "mutant") {  // the second in files of the first release
+      return take_bug(words);
     }
     return take_name(words);
   }
@@ -366,8 +366,8 @@ class Parser {
     return true;
   }
 
-  // mutant FAMILY:NAME SEEDS [from FIRST]
-  bool take_mutant(const Words& words) {
+  // planted FAMILY:NAME SEEDS [from FIRST]
+  bool take_bug(const Words& words) {
     const bool has_first = words.size() == 5 && words[3] == "from";
     if (words.size() != 3 && !has_first) {
       return false;
@@ -377,7 +377,7 @@ class Parser {
     if (!seeds || !first) {
       return false;
     }
-    scenario_.mutants.push_back(
+    scenario_.bugs.push_back(
         {words[1], static_cast<std::uint32_t>(*seeds), static_cast<std::uint64_t>(*first)});
     return true;
   }

@@ -31,7 +31,7 @@
 //   refuse n2                        this node may refuse to start
 //   expect_refusal n2 TEXT           … and must have done so, with a reason that contains TEXT
 //   mark NAME                        a rare path that this scenario must have taken in some run
-//   mutant raft:vote_twice 200       a planted bug, and the number of seeds within which it must be
+//   planted raft:vote_twice 200       a planted bug, and the number of seeds within which it must be
 //                                    caught; `200 from 2`: the first of them is 2
 // '#' begins a comment. Machines: n1 …, leader, follower, random, all.
 #pragma once
@@ -91,7 +91,7 @@ struct WorkloadSpec {
   Parameters parameters;
 };
 
-struct MutantSpec {
+struct BugToCatch {
   std::string name;         // FAMILY:NAME, see base/planted_bug.h
   std::uint32_t seeds = 0;  // caught within so many
   std::uint64_t first = 1;  // of which this is the first
@@ -126,7 +126,7 @@ struct Scenario {
   std::vector<std::string> may_refuse;
   std::vector<std::pair<std::string, std::string>> must_refuse;  // node, part of its reason
   std::vector<std::string> marks;
-  std::vector<MutantSpec> mutants;
+  std::vector<BugToCatch> bugs;
 };
 
 // Errors: invalid_argument with the line number and what is wrong.

@@ -1,6 +1,6 @@
 // Exact schedules as a scenario file has them, run on whole clusters.
 #include "sim/engines.h"
-#include "sim/mutants.h"
+#include "sim/planted_bugs.h"
 #include "sim/runner.h"
 #include "sim/scenario.h"
 
@@ -52,9 +52,9 @@ TEST(Schedule, WhatIsDemandedFailsARunWithJitterAndWithAPlantedBugToo) {
   RunOptions jitter;
   jitter.seed = 3;
   jitter.jitter = true;
-  RunOptions mutant;
-  mutant.bug = *parse_mutant("raft:prevote_silent");
-  for (const RunOptions& options : {RunOptions{}, jitter, mutant}) {
+  RunOptions bug;
+  bug.bug = *parse_bug("raft:prevote_silent");
+  for (const RunOptions& options : {RunOptions{}, jitter, bug}) {
     const auto kept =
         run("step quiet all\n"
             "step elect n1\n"
@@ -138,16 +138,16 @@ TEST(Scenario, TopologiesAndTheFirstSeedOfABug) {
   const base::Result<Scenario> scenario = parse_scenario(
       "test",
       std::string(kHead) +
-          "topologies 2000 83000 every 9000 settle 5000\nmutant raft:no_prevote 5 from 2\n");
+          "topologies 2000 83000 every 9000 settle 5000\nplanted raft:no_prevote 5 from 2\n");
   ASSERT_TRUE(scenario.has_value()) << scenario.error().to_string();
   EXPECT_EQ(scenario->topologies.every, base::Duration::seconds(9));
   EXPECT_EQ(scenario->topologies.settle, base::Duration::seconds(5));
-  EXPECT_EQ(scenario->mutants.at(0).seeds, 5U);
-  EXPECT_EQ(scenario->mutants.at(0).first, 2U);
+  EXPECT_EQ(scenario->bugs.at(0).seeds, 5U);
+  EXPECT_EQ(scenario->bugs.at(0).first, 2U);
   for (const char* wrong :
        {"topologies 2000 83000 every 9000", "topologies 2000 83000 every 5000 settle 5000",
-        "nodes 1\ntopologies 2000 83000 every 9000 settle 5000", "mutant raft:no_prevote 5 from",
-        "mutant raft:no_prevote", "mutant raft:no_prevote x"}) {
+        "nodes 1\ntopologies 2000 83000 every 9000 settle 5000", "planted raft:no_prevote 5 from",
+        "planted raft:no_prevote", "planted raft:no_prevote x"}) {
     EXPECT_FALSE(parse_scenario("test", std::string(kHead) + wrong).has_value()) << wrong;
   }
 }
@@ -169,10 +169,10 @@ TEST(Schedule, WhatNobodyKnowsIsAnError) {
 }
 
 TEST(Schedule, ABugIsThereFromPlantOn) {
-  const base::Result<base::PlantedBug> mutant = parse_mutant("raft:vote_before_durable");
-  ASSERT_TRUE(mutant.has_value());
+  const base::Result<base::PlantedBug> bug = parse_bug("raft:vote_before_durable");
+  ASSERT_TRUE(bug.has_value());
   RunOptions options;
-  options.bug = *mutant;
+  options.bug = *bug;
   const std::string one_election =
       "step quiet all\nstep elect n1\nstep await commit n3 = last n1\nstep wait 1000\n";
   const auto late =
@@ -249,10 +249,10 @@ TEST(Workloads, TwoOfOneKindHaveKeysOfTheirOwn) {
 TEST(Engines, ABugOfOneIsNotPlantedInAnother) {
   RunOptions options;
   options.engine = engine_named("multi-paxos");
-  options.bug = *parse_mutant("raft:vote_twice");
+  options.bug = *parse_bug("raft:vote_twice");
   EXPECT_FALSE(run("", options).has_value());
-  EXPECT_FALSE(parse_mutant("paxos:vote_twice").has_value());
-  EXPECT_FALSE(parse_mutant("raft:none").has_value());
+  EXPECT_FALSE(parse_bug("paxos:vote_twice").has_value());
+  EXPECT_FALSE(parse_bug("raft:none").has_value());
 }
 
 }  // namespace

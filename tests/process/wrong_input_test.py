@@ -102,7 +102,7 @@ def check_files(folder):
     expect_refusal(["check", "--model", "wild", str(bad)], USAGE, "wild", "register")
     expect_refusal(["check", "--level", "wild", str(bad)], USAGE, "wild", "linearizable")
     expect_refusal(["sim", "--scenario", "none"], USAGE, "none", "--list")
-    expect_refusal(["sim", "--scenario", "storm", "--mutant", "none"], USAGE, "none")
+    expect_refusal(["sim", "--scenario", "storm", "--plant", "none"], USAGE, "none")
 
 
 def check_members(folder):

@@ -1,14 +1,14 @@
 # The simulator as a program. Not under sanitizers: there the scenarios run in their own stage.
 if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZE)
   set(same_trace ${CMAKE_CURRENT_SOURCE_DIR}/same_trace.sh $<TARGET_FILE:ostraka>)
-  # Every `mutant` line of every scenario must be caught within the seeds that it names.
+  # Every `planted` line of every scenario must be caught within the seeds that it names.
   file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/sim/scenarios/*.scn)
   foreach(file IN LISTS scenarios)
-    file(STRINGS ${file} mutants REGEX "^mutant ")
-    if(mutants)
+    file(STRINGS ${file} bugs REGEX "^planted ")
+    if(bugs)
       get_filename_component(scenario ${file} NAME_WE)
-      add_test(NAME sim.mutants.${scenario} COMMAND ostraka sim --scenario ${scenario} --mutants)
-      set_tests_properties(sim.mutants.${scenario} PROPERTIES LABELS sim TIMEOUT 600)
+      add_test(NAME sim.planted.${scenario} COMMAND ostraka sim --scenario ${scenario} --plant-each)
+      set_tests_properties(sim.planted.${scenario} PROPERTIES LABELS sim TIMEOUT 600)
     endif()
   endforeach()
   foreach(file IN LISTS scenarios)
@@ -17,8 +17,15 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     set_tests_properties(sim.exact.${scenario} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
   # A program whose runs depend on an address does not pass that.
-  add_test(NAME sim.exact_can_fail COMMAND ${same_trace} e4_calm --mutant sim:seed_by_address)
+  add_test(NAME sim.exact_can_fail COMMAND ${same_trace} e4_calm --plant sim:seed_by_address)
   set_tests_properties(sim.exact_can_fail PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "two runs differ")
+  # The words of the first release for them, in flags and in a scenario.
+  file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/released_words.scn
+       "nodes 3\nworkload counters clients=2 keys=2\nrun 2000\nmutant kv:cache_keeps_old 3\n")
+  add_test(NAME sim.released_words COMMAND ostraka sim --scenario released_words.scn --mutants)
+  add_test(NAME sim.released_flag COMMAND ostraka sim --scenario s1_old_term --mutant raft:commit_any_term)
+  set_tests_properties(sim.released_words PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "1 passed, 0 failed")
+  set_tests_properties(sim.released_flag PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "0 passed, 1 failed")
   # The planner on paper: ends with 1 unless everything comes to rest within 10 % of even.
   add_test(NAME sim.placement COMMAND ostraka sim --placement --nodes 50 --shards 5000 --zones 5)
   set_tests_properties(sim.placement PROPERTIES LABELS sim)

@@ -7,7 +7,7 @@
 #include "cli/numbers.h"
 #include "protocol/engines/engines.h"
 #include "sim/engines.h"
-#include "sim/mutants.h"
+#include "sim/planted_bugs.h"
 #include "sim/runner.h"
 #include "sim/scenario.h"
 
@@ -92,8 +92,8 @@ std::string contradiction(const SimArguments& arguments) {
                ? "--from and --to choose a part of --trace FILE.json (or .html, .svg, .ndjson)"
                : "";
   }
-  if (arguments.mutants) {
-    return "--mutants runs many bugs; a record is of one: --mutant NAME";
+  if (arguments.plants_each) {
+    return "--plant-each runs many bugs; a record is of one: --plant NAME";
   }
   if (arguments.jobs > 1) {
     return "--jobs: a record is of one run, and several processes would write it";
@@ -117,12 +117,12 @@ class Campaign {
         if (is_skipped(scenario)) {
           continue;
         }
-        const int bad = arguments_.mutants ? hunt(scenario) : one(scenario, arguments_.seed + i);
+        const int bad = arguments_.plants_each ? hunt(scenario) : one(scenario, arguments_.seed + i);
         if (bad != 0) {
           return bad;
         }
       }
-      if (arguments_.mutants) {
+      if (arguments_.plants_each) {
         break;
       }
     }
@@ -148,7 +148,7 @@ class Campaign {
   int finish(const std::vector<sim::Scenario>& scenarios) {
     // A handful of runs does not reach every rare path.
     const bool campaign = totals_.passed >= 20 * scenarios.size();
-    if (campaign && !arguments_.mutants && arguments_.mutant.empty()) {
+    if (campaign && !arguments_.plants_each && arguments_.bug.empty()) {
       check_marks(scenarios);
     }
     summary();
@@ -161,13 +161,13 @@ class Campaign {
     options.seed = seed;
     options.jitter = seed != 1;
     options.engine = engine_;
-    if (!arguments_.mutant.empty()) {
-      const base::Result<base::PlantedBug> mutant = sim::parse_mutant(arguments_.mutant);
-      if (!mutant.has_value()) {
-        complain("sim: " + mutant.error().context);
+    if (!arguments_.bug.empty()) {
+      const base::Result<base::PlantedBug> bug = sim::parse_bug(arguments_.bug);
+      if (!bug.has_value()) {
+        complain("sim: " + bug.error().context);
         return kExitUsage;
       }
-      options.bug = *mutant;
+      options.bug = *bug;
     }
     std::ofstream trace;
     if (is_record(arguments_.trace_file)) {
@@ -208,19 +208,19 @@ class Campaign {
   std::string repeat(const sim::Scenario& scenario, std::uint64_t seed) const {
     return "ostraka sim --scenario " + scenario.name + " --seed " + std::to_string(seed) +
            (arguments_.engine.empty() ? "" : " --engine " + arguments_.engine) +
-           (arguments_.mutant.empty() ? "" : " --mutant " + arguments_.mutant);
+           (arguments_.bug.empty() ? "" : " --plant " + arguments_.bug);
   }
 
-  // Every mutant of the scenario, seed by seed until it is caught.
+  // Every bug of the scenario, seed by seed until it is caught.
   int hunt(const sim::Scenario& scenario) {
-    for (const sim::MutantSpec& spec : scenario.mutants) {
-      const base::Result<base::PlantedBug> mutant = sim::parse_mutant(spec.name);
-      if (!mutant.has_value()) {
-        complain("sim: scenario " + scenario.name + ": " + mutant.error().context);
+    for (const sim::BugToCatch& spec : scenario.bugs) {
+      const base::Result<base::PlantedBug> bug = sim::parse_bug(spec.name);
+      if (!bug.has_value()) {
+        complain("sim: scenario " + scenario.name + ": " + bug.error().context);
         return kExitUsage;
       }
-      if (engine_ != nullptr && sim::engine_with(*mutant) != nullptr &&
-          sim::engine_with(*mutant) != engine_) {
+      if (engine_ != nullptr && sim::engine_with(*bug) != nullptr &&
+          sim::engine_with(*bug) != engine_) {
         continue;
       }
       std::optional<std::uint64_t> caught;
@@ -228,7 +228,7 @@ class Campaign {
       const std::uint64_t first = std::max(arguments_.seed, spec.first);
       for (std::uint64_t seed = first; seed < first + spec.seeds && !caught; ++seed) {
         sim::RunOptions options{
-            .seed = seed, .jitter = seed != 1, .bug = *mutant, .engine = engine_};
+            .seed = seed, .jitter = seed != 1, .bug = *bug, .engine = engine_};
         const base::Result<sim::RunResult> result = sim::run_scenario(scenario, options);
         if (result.has_value()) {
           totals_.simulated += result->simulated_seconds;
@@ -389,15 +389,15 @@ int run_sim(SimArguments arguments) {
                   scenario.engine == nullptr
                       ? ""
                       : (" [" + std::string(scenario.engine->name) + "]").c_str());
-      for (const sim::MutantSpec& mutant : scenario.mutants) {
-        const std::string does(text_of(base::planted_bug_named(mutant.name)));
-        std::printf("    mutant %s, caught within %u seeds from %llu on: %s\n", mutant.name.c_str(),
-                    mutant.seeds, static_cast<unsigned long long>(mutant.first), does.c_str());
+      for (const sim::BugToCatch& bug : scenario.bugs) {
+        const std::string does(text_of(base::planted_bug_named(bug.name)));
+        std::printf("    planted %s, caught within %u seeds from %llu on: %s\n", bug.name.c_str(),
+                    bug.seeds, static_cast<unsigned long long>(bug.first), does.c_str());
       }
     }
     return 0;
   }
-  if (arguments.jobs > 1 && arguments.runs > 1 && !arguments.mutants) {
+  if (arguments.jobs > 1 && arguments.runs > 1 && !arguments.plants_each) {
     return run_jobs(arguments, *scenarios);
   }
   return Campaign(arguments).run(*scenarios);
@@ -424,9 +424,9 @@ class SimCommand final : public Command {
     app->add_option("--jobs", arguments_.jobs, "Processes, 1 to 256")
         ->check(CLI::Range(1, 256))
         ->capture_default_str();
-    app->add_option("--mutant", arguments_.mutant,
+    app->add_option("--plant,--mutant", arguments_.bug,
                     "Plant this bug (raft:NAME, wal:NAME, kv:NAME, …)");
-    app->add_flag("--mutants", arguments_.mutants,
+    app->add_flag("--plant-each,--mutants", arguments_.plants_each,
                   "Plant each bug that the scenarios name; every one must be caught");
     app->add_option(
         "--trace", arguments_.trace_file,
@@ -451,10 +451,10 @@ class SimCommand final : public Command {
         "  ostraka sim --list\n"
         "  ostraka sim --scenario all --seed 1\n"
         "  ostraka sim --scenario storm --seed 100 --runs 200 --jobs 2\n"
-        "  ostraka sim --scenario storm --mutants\n"
-        "  ostraka sim --scenario s1_old_term --mutant raft:commit_any_term --trace run.html\n"
+        "  ostraka sim --scenario storm --plant-each\n"
+        "  ostraka sim --scenario s1_old_term --plant raft:commit_any_term --trace run.html\n"
         "  ostraka sim --placement --nodes 100 --shards 10000 --zones 3 --lose 2\n"
-        "Exit codes: 0 everything held (with --mutants: every planted bug was caught), 1 a "
+        "Exit codes: 0 everything held (with --plant-each: every planted bug was caught), 1 a "
         "violation, "
         "2 usage.");
     return app;

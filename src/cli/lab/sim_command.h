@@ -12,8 +12,8 @@ struct SimArguments {
   std::uint64_t seed = 1;
   std::uint32_t runs = 0;  // 0 = one, or with a time limit as many as fit
   std::uint32_t jobs = 1;
-  std::string mutant;    // plants this bug; the run must then fail
-  bool mutants = false;  // runs every mutant that the scenarios name until it is caught
+  std::string bug;    // plants this bug; the run must then fail
+  bool plants_each = false;  // runs every bug that the scenarios name until it is caught
   // Appends one line an event; with one of the endings of a picture (.json, .html, .svg, .ndjson) a
   // record of the laboratory.
   std::string trace_file;
@@ -25,7 +25,7 @@ struct SimArguments {
   bool json = false;
 };
 
-// Exit code: 0 everything held (or every mutant was caught), 1 a violation, 2 bad arguments.
+// Exit code: 0 everything held (or every bug was caught), 1 a violation, 2 bad arguments.
 int run_sim(SimArguments arguments);
 
 }  // namespace ostraka::cli

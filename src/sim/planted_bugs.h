@@ -10,7 +10,7 @@
 namespace ostraka::sim {
 
 // Errors: invalid_argument.
-[[nodiscard]] base::Result<base::PlantedBug> parse_mutant(const std::string& name);
+[[nodiscard]] base::Result<base::PlantedBug> parse_bug(const std::string& name);
 // The replication engine that has this bug; null when the bug is not of an engine.
 [[nodiscard]] const protocol::EngineProbe* engine_with(base::PlantedBug bug);
 

@@ -1,4 +1,4 @@
-#include "sim/mutants.h"
+#include "sim/planted_bugs.h"
 
 #include "sim/engines.h"
 
@@ -6,10 +6,10 @@
 
 namespace ostraka::sim {
 
-base::Result<base::PlantedBug> parse_mutant(const std::string& name) {
+base::Result<base::PlantedBug> parse_bug(const std::string& name) {
   const base::PlantedBug bug = base::planted_bug_named(name);
   if (bug == base::PlantedBug::none) {
-    return base::fail(base::ErrorCode::invalid_argument, "unknown mutant '" + name + "'");
+    return base::fail(base::ErrorCode::invalid_argument, "unknown planted bug '" + name + "'");
   }
   return bug;
 }
