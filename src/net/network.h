@@ -20,13 +20,17 @@
 namespace ostraka::net {
 
 struct NetworkOptions {
-  // Received and not consumed; beyond, the connection is closed with too_large.
+  // Received and not consumed; beyond, the connection is closed with too_large. Lower than the
+  // largest command: that can never arrive.
   std::size_t unconsumed_bytes_max = 128U << 20;
-  // Stream::on_drained is called when the queue was above this and is empty again.
+  // Stream::on_drained is called when the queue was above this and is empty again. Lower: who
+  // writes much is woken more often; higher: it is held back later.
   std::size_t high_water_bytes = 256U << 10;
-  // How long a closed stream may take to send what was queued.
+  // How long a closed stream may take to send what was queued. Shorter: slow readers lose their
+  // last answers; longer: dead ones keep their sockets.
   base::Duration linger = base::Duration::seconds(5);
   // After running out of file descriptors: how long a listener waits before it accepts again.
+  // Shorter: the reactor spins; longer: callers wait though there is room again.
   base::Duration accept_pause = base::Duration::milliseconds(100);
 };
 

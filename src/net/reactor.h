@@ -58,6 +58,7 @@ struct ReactorStats {
 };
 
 struct ReactorOptions {
+  // What ReactorStats::slow_turns counts; it changes nothing else.
   base::Duration slow_turn = base::Duration::milliseconds(1);
 };
 

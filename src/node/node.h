@@ -75,8 +75,10 @@ struct Options {
   kv::StateMachineOptions state;
   wal::Options wal;
   router::RouterOptions router;
-  base::Duration stop_limit = base::Duration::seconds(5);   // for handing over and draining
-  base::Duration drain_limit = base::Duration::seconds(2);  // of it, for commands in flight
+  // For handing over and draining, and of it for commands in flight. Shorter: more commands end as
+  // unknown, and the others may have to elect. Longer: a node whose disk hangs ends later.
+  base::Duration stop_limit = base::Duration::seconds(5);
+  base::Duration drain_limit = base::Duration::seconds(2);
 };
 
 struct Addresses {

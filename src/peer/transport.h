@@ -86,7 +86,8 @@ struct TransportOptions {
   // empty: peers are not authenticated (loopback only)
   std::string peer_secret;
   // Queued per peer; beyond, send() says busy. A frame counts at most half of it, so that the
-  // largest finds a place beside small ones.
+  // largest finds a place beside small ones. Higher: more memory for a peer that does not read;
+  // lower: bursts are refused and sent again.
   std::size_t control_bytes_max = 16U << 20;
   std::size_t bulk_bytes_max = 64U << 20;
   // A received frame; larger: the connection is closed. Beyond kFrameBytesFirst only on a member's

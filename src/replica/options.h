@@ -35,7 +35,8 @@ struct Options {
   // writes for longer.
   base::Duration script_time_max = base::Duration::seconds(5);
   base::Duration script_written_time_max = base::Duration::seconds(20);
-  // Bytes of reads that wait for an index; beyond: busy at once.
+  // Bytes of reads that wait for an index; beyond: busy at once. Lower: a change of leader refuses
+  // reads that could have waited.
   std::size_t read_bytes_max = 8U << 20;
   // Payload bytes of log entries kept in memory (entries that are not durable or not committed are
   // kept in any case; the protocol's own bounds limit those). Lower: a follower that lags makes its
@@ -49,14 +50,15 @@ struct Options {
   std::size_t apply_bytes_per_turn = 1U << 20;
   std::size_t apply_entries_per_turn = 4096;
   // Messages with entries that wait for a log read, per peer; beyond: dropped (the protocol's retry
-  // covers it).
+  // covers it). Lower: a follower that lags catches up more slowly.
   std::size_t waiting_messages_max = 256;
   // Background work of a leader: how often expired keys are looked for, how many one entry removes.
   // Rarer or fewer: the space of what expired comes back later.
   base::Duration expiry_interval = base::Duration::milliseconds(100);
   std::size_t expired_keys_max = 512;
   std::size_t garbage_keys_max = 256;
-  // Reads of bounded staleness that wait; beyond: busy at once.
+  // Reads of bounded staleness that wait; beyond: busy at once. Higher: more memory on a node that
+  // is cut off.
   std::size_t stale_reads_max = 65536;
   // A read that waits for a fresh enough state ends with too_stale after this. Shorter: a brief lag
   // fails reads; longer: clients of a node that is cut off hear of it later.

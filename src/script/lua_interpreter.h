@@ -16,13 +16,15 @@
 namespace ostraka::script {
 
 struct Options {
-  // What a script may hold, besides what is kept from earlier ones.
+  // What a script may hold, besides what is kept from earlier ones. Lower: scripts over large
+  // collections fail.
   std::size_t memory_bytes_max = std::size_t{64} << 20;
   // An answer, encoded.
   std::size_t answer_bytes_max = std::size_t{64} << 20;
-  // Instructions of Lua between two pauses: about a millisecond.
+  // Instructions of Lua between two pauses: about a millisecond. Higher: reads and heartbeats wait
+  // longer behind a script; lower: long scripts take more turns.
   std::uint32_t steps_per_turn = 100'000;
-  // Compiled scripts that are kept.
+  // Compiled scripts that are kept. Fewer: more are compiled again; more: more memory.
   std::size_t compiled_max = 1000;
   std::size_t compiled_text_bytes_max = std::size_t{8} << 20;
   // redis.log(): level 0 (debug) to 3 (warning) and one printable line. None: dropped.

@@ -149,7 +149,7 @@ class ObservedProtocol final : public protocol::Protocol {
     }
   }
 
-  // I-G5: no order of a controller takes data out of a majority.
+  // No order of a controller takes data out of a majority.
   void check_new_voters(const Effects& effects) {
     for (const protocol::ConfigurationAt& change : effects.append.configurations) {
       for (const model::Member& voter : change.configuration->voters) {

@@ -1,5 +1,5 @@
 // Which shard holds which keys, seen over all nodes at once: at every time no two shards hold one
-// key, none of them is served by two, and at the end nothing is held by nobody (I-G1).
+// key, none of them is served by two, and at the end nothing is held by nobody.
 //
 // It believes each shard's own log, as the replicas have applied it, and never the directory: a
 // change of bounds counts from the first replica that has it. Threads: one. Memory: a record for

@@ -109,6 +109,8 @@ struct Options {
   unsigned blocking_lane = 4;  // of Executor::run_blocking, for snapshot files; not the engine's
 
   // All stored data is read and checked once a while, slowly, while little is written; 0 = never.
+  // Faster or more often: damage is found before more of the copies have some, and clients share
+  // the disk with it.
   std::uint64_t scrub_bytes_per_second = 4U << 20;
   base::Duration scrub_interval = base::Duration::seconds(86'400);  // from begin to begin
   unsigned scrub_lane = 3;

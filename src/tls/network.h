@@ -35,8 +35,10 @@ struct NetworkOptions {
   // Of who is dialled: `required` wants a certificate for the host that was dialled; `of_node` for
   // any, its user compares Stream::certified_names().
   Proof of_called = Proof::required;
-  unsigned handshake_lane = 62;       // of the executor; nothing else uses it
-  std::size_t handshakes_max = 1024;  // of callers; beyond, the oldest goes
+  unsigned handshake_lane = 62;  // of the executor; nothing else uses it
+  // Of callers; beyond, the oldest goes. Lower, or a shorter limit: slow callers are dropped when
+  // many come at once. Higher: those that never speak hold more memory and files.
+  std::size_t handshakes_max = 1024;
   base::Duration handshake_limit = base::Duration::seconds(10);
   // One line about a caller that was refused, for each reason at most one in log_interval. Null:
   // silent.

@@ -85,23 +85,33 @@ struct Options {
   std::shared_ptr<Users> users = std::make_shared<Users>();
   // So many bytes that nobody can guess, for ACL GENPASS. None: it makes no passwords.
   std::function<std::string(std::size_t)> draw_secret = {};
+  // Beyond, a connection is told so and closed. Higher: more files and memory, 1.4 KB for each
+  // silent one.
   std::uint32_t clients_max = 10'000;
   // A connection that is silent this long is closed; zero: never (Redis' `timeout`).
   base::Duration idle_max;
-  // Every command ends within this time in success, failure or "unknown".
+  // Every command ends within this time in success, failure or "unknown". Shorter than an election:
+  // commands fail that the next leader would have done. Longer: clients of a cluster without a
+  // leader wait for nothing.
   base::Duration call_deadline = base::Duration::seconds(5);
   // Stopping: how long a silent connection may still bring a command, which is refused in words.
+  // Longer: a stop takes longer; shorter: more clients see a broken connection.
   base::Duration drain_grace = base::Duration::milliseconds(200);
-  // READONLY: how stale a read may be.
+  // READONLY: how stale a read may be. Lower: followers ask their leader more often, and refuse
+  // sooner.
   base::Duration readonly_staleness_max = base::Duration::milliseconds(500);
   ConnectionLimits connection;
-  // What all clients together may leave half done: gateway/memory.
+  // What all clients together may leave half done: gateway/memory. Lower: clients with large values
+  // wait for each other, and stalled ones are cut sooner.
   std::size_t memory_bytes_max = 512U << 20;
-  // Keys examined by one SCAN call, whatever COUNT says.
+  // Keys examined by one SCAN call, whatever COUNT says. Higher: fewer calls for a walk, larger
+  // answers.
   std::uint32_t scan_keys_max = 10'000;
-  // A stored SCAN cursor lives this long after it was last handed out.
+  // A stored SCAN cursor lives this long after it was last handed out. Shorter: slow walks fail;
+  // longer: more are stored.
   base::Duration cursor_lifetime = base::Duration::seconds(3600);
   // Attempts of commands that compute from what they read (INCRBYFLOAT) before they answer BUSY.
+  // Higher: on a hot key more succeed, and later.
   std::uint32_t attempts_max = 64;
   // Commands that take so long are in SLOWLOG, where this many stay at most.
   base::Duration slow_log_from = base::Duration::milliseconds(10);

@@ -36,8 +36,8 @@ TEST_P(Scenario, MatchesGoldenLog) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Scripts, Scenario,
-                         ::testing::Values("election", "figure7", "figure8", "s1", "s2", "s4", "s8",
-                                           "s10", "e5", "e5_restart", "lease_receipt", "s7e",
+                         ::testing::Values("election", "figure7", "figure8", "old_term", "vote_durable", "rival_changes", "transfer_lease",
+                                           "read_index", "promise", "promise_restart", "lease_receipt", "prevote_term",
                                            "joint", "single_server", "snapshot", "leader_removed",
                                            "transfer_repeated"),
                          [](const auto& tested) { return std::string(tested.param); });
@@ -67,15 +67,15 @@ TEST_P(PlantedScenario, IsCaught) {
 
 INSTANTIATE_TEST_SUITE_P(Scripts, PlantedScenario,
                          ::testing::Values(Planted{"figure8", "commit_any_term", "R6"},
-                                           Planted{"s1", "commit_any_term", "R6"},
-                                           Planted{"s2", "vote_before_durable", "R9"},
-                                           Planted{"s4", "no_config_guard", "R8"},
-                                           Planted{"s8", "lease_kept_in_transfer", "T1"},
-                                           Planted{"s10", "read_without_own_term_commit", "C1"},
-                                           Planted{"e5", "vote_within_promise_on_reset", "T1"},
-                                           Planted{"s7e", "prevote_silent", "L1"},
+                                           Planted{"old_term", "commit_any_term", "R6"},
+                                           Planted{"vote_durable", "vote_before_durable", "R9"},
+                                           Planted{"rival_changes", "no_config_guard", "R8"},
+                                           Planted{"transfer_lease", "lease_kept_in_transfer", "T1"},
+                                           Planted{"read_index", "read_without_own_term_commit", "C1"},
+                                           Planted{"promise", "vote_within_promise_on_reset", "T1"},
+                                           Planted{"prevote_term", "prevote_silent", "L1"},
                                            Planted{"lease_receipt", "lease_from_receipt", "T1"},
-                                           Planted{"e5_restart",
+                                           Planted{"promise_restart",
                                                    "vote_after_restart_within_promise", "T1"}),
                          [](const auto& tested) {
                            return std::string(tested.param.script) + "_" +

@@ -13,6 +13,7 @@ namespace ostraka::replica {
 // The order: what is appended is in the cache before messages look for it; messages leave before
 // anything that may take long; listeners come last.
 void Replica::Impl::execute(protocol::Effects& effects) {
+  // Going on, it could vote for a leader that lacks what was committed with its acknowledgement.
   if (effects.log_lost.has_value()) {
     const protocol::LogLost& lost = *effects.log_lost;
     fail({base::ErrorCode::log_lost, "it ends at entry " + std::to_string(lost.last.value()) +

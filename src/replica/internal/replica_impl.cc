@@ -98,7 +98,8 @@ void Replica::Impl::write_first() {
 }
 
 // The log starts behind `start`. Of a slot engine what lies behind it stays: the node has accepted
-// it, and a leader may have counted that.
+// it, and a leader may have counted that. Dropped, a chosen value could be missing in the quorum
+// that the next leader asks.
 void Replica::Impl::reset_log(const LogPosition& start, AppendKind kind) {
   const std::uint64_t cookie = new_append(kind).cookie;
   if (parts_.protocol->keeps_slots() && !planted(base::PlantedBug::replica_install_resets_slots)) {
@@ -178,10 +179,12 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
          std::make_shared<const model::Configuration>(*std::move(decoded))});
   }
   if (leads() && message.stamp != base::Instant() && !peer_clocks_.may_rely_on(message.from)) {
-    message.stamp = {};  // when the promise was asked for: without it, it does not count
+    // Without the time at which it was asked for, a promise does not count: by a clock that runs
+    // fast it would end early, and two nodes could read by a lease at once.
+    message.stamp = {};
   }
   if (flags_.asleep) {
-    if (is_before_answer(message.from)) {
+    if (is_before_answer(message.from)) {  // else the last heartbeat's answer would end each sleep
       ++counters_.messages_dropped;
       return;
     }
@@ -195,7 +198,7 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     drain();
     return;
   }
-  if (queue_.size() >= kQueueMax) {
+  if (queue_.size() >= kQueueMax) {  // else a disk that hangs would fill the memory
     ++counters_.messages_dropped;
     return;
   }
@@ -287,6 +290,7 @@ void Replica::Impl::snapshot_installed(const protocol::SnapshotMeta& meta) {
   OSTRAKA_ASSERT(parts_.state_machine->applied() == meta.index, "the state was reloaded");
   flags_.resetting_log = true;
   durability_.installing = meta;
+  // As the log, or an entry that the snapshot has replaced would be applied from memory.
   if (parts_.protocol->keeps_slots()) {
     cache_.drop_upto(meta.index);
   } else {
