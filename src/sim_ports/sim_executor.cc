@@ -121,8 +121,7 @@ void SimExecutor::drain_turn() {
     closure();
   }
   // What end-of-turn work posts again belongs to the next turn.
-  std::deque<port::Closure> batch = std::exchange(end_of_turn_, {});
-  for (port::Closure& closure : batch) {
+  for (port::Closure& closure : std::exchange(end_of_turn_, {})) {
     closure();
   }
 }

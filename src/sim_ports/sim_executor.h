@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <vector>
 
 namespace ostraka::sim_ports {
 
@@ -77,7 +78,7 @@ class SimExecutor final : public port::Executor {
   base::Prng prng_;
   JobLatency latency_;
   std::deque<port::Closure> posted_;
-  std::deque<port::Closure> end_of_turn_;
+  std::vector<port::Closure> end_of_turn_;
   std::map<unsigned, base::Instant> lane_free_;
   bool turn_scheduled_ = false;
 };

@@ -34,58 +34,74 @@ void SimScheduler::schedule(base::Instant at, OwnerId owner, port::Closure closu
   const std::uint32_t slot = free_slots_.back();
   free_slots_.pop_back();
   events_[slot] = Event{owner, std::move(closure), what};
-  queue_.push(Due{at < now_ ? now_ : at, ++sequence_, slot});
+  if (at <= now_) {
+    at_once_.push_back(Due{now_, ++sequence_, slot});
+  } else {
+    queue_.push(Due{at, ++sequence_, slot});
+  }
+}
+
+SimScheduler::Due SimScheduler::pop() {
+  const Due due = top();
+  if (is_next_at_once()) {
+    at_once_.pop_front();
+  } else {
+    queue_.pop();
+  }
+  return due;
 }
 
 SimScheduler::Event SimScheduler::take() {
-  const std::uint32_t slot = queue_.top().slot;
-  queue_.pop();
+  const std::uint32_t slot = pop().slot;
   free_slots_.push_back(slot);
   return std::exchange(events_[slot], Event{});
 }
 
 bool SimScheduler::pass_over() {
-  const Due top = queue_.top();
-  const Owner& owner = owners_[events_[top.slot].owner.value()];
+  const Due due = top();
+  const Owner& owner = owners_[events_[due.slot].owner.value()];
   if (!owner.alive) {
     take();
     return true;
   }
-  if (owner.paused_until > top.at) {
-    queue_.pop();
-    queue_.push(Due{owner.paused_until, top.sequence, top.slot});
+  if (owner.paused_until > due.at) {
+    pop();
+    queue_.push(Due{owner.paused_until, due.sequence, due.slot});
     return true;
   }
   return false;
 }
 
+void SimScheduler::run_top() {
+  now_ = top().at;
+  Event next = take();
+  ++steps_;
+  mix(static_cast<std::uint64_t>(now_.as_nanoseconds()));
+  mix(next.owner.value());
+  if (event_hook_) {
+    event_hook_(next.owner, next.what);
+  }
+  next.closure();
+  if (hook_) {
+    hook_();
+  }
+}
+
 bool SimScheduler::step() {
-  while (!queue_.empty()) {
-    if (pass_over()) {
-      continue;
+  while (!is_idle()) {
+    if (!pass_over()) {
+      run_top();
+      return true;
     }
-    now_ = queue_.top().at;
-    Event next = take();
-    ++steps_;
-    mix(static_cast<std::uint64_t>(now_.as_nanoseconds()));
-    mix(next.owner.value());
-    if (event_hook_) {
-      event_hook_(next.owner, next.what);
-    }
-    next.closure();
-    if (hook_) {
-      hook_();
-    }
-    return true;
   }
   return false;
 }
 
 void SimScheduler::run_until(base::Instant until) {
-  while (!queue_.empty() && queue_.top().at <= until) {
+  while (!is_idle() && top().at <= until) {
     // An event of a paused or dead owner moves or vanishes instead of running, so look again.
     if (!pass_over()) {
-      step();
+      run_top();
     }
   }
   now_ = until;

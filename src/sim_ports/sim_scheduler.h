@@ -12,6 +12,7 @@
 #include "port/executor.h"
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <queue>
@@ -74,13 +75,23 @@ class SimScheduler {
     base::Instant paused_until;
   };
 
+  [[nodiscard]] bool is_idle() const { return queue_.empty() && at_once_.empty(); }
+  [[nodiscard]] bool is_next_at_once() const {
+    return !at_once_.empty() && (queue_.empty() || queue_.top() < at_once_.front());
+  }
+  [[nodiscard]] Due top() const { return is_next_at_once() ? at_once_.front() : queue_.top(); }
+  Due pop();
   // Drops the event on top when its owner is dead, puts it off when it is paused; true when so.
   bool pass_over();
-  // Takes the top out of the heap and its event out of its slot.
+  // Takes the top, and its event out of its slot.
   Event take();
+  void run_top();
 
   base::Instant now_;
   std::priority_queue<Due> queue_;
+  // Most events are due when they are scheduled. Those are in order as they come, and each would
+  // rise through the whole heap and sink again.
+  std::deque<Due> at_once_;
   std::vector<Event> events_;
   std::vector<std::uint32_t> free_slots_;
   std::vector<Owner> owners_{Owner{}};
