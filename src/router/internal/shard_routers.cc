@@ -108,7 +108,9 @@ ShardEntry& ShardRouters::entry(model::ShardId shard) {
     options.seed = seeds_.next();
     entry.router = std::make_unique<NodeRouter>(executor_, shards_.at(shard), transport_, options);
     spread_reads(shard, *entry.router);
-    arm();
+    if (look_at_ == base::Instant::never()) {  // arm() goes through all entries
+      arm();
+    }
   }
   return entry;
 }
