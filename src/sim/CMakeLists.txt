@@ -32,6 +32,7 @@ set(scenario_names
     lossy
     members
     merge_crashes
+    move_power_others
     power_all
     queues
     queues_alive
@@ -89,6 +90,7 @@ set(scenario_names
     states_compared
     storm
     transfer_restarted
+    walks_split
     zab_dropped
     zab_kept
     zab_lagging
@@ -153,6 +155,7 @@ ostraka_module(
     internal/scripted_workload.cc
     internal/shard_faults.cc
     internal/topologies.cc
+    internal/walk_workload.cc
     machine.cc
     message_control.cc
     planted_bugs.cc
@@ -205,6 +208,7 @@ ostraka_module(
     internal/scripted_workload.h
     internal/shard_faults.h
     internal/topologies.h
+    internal/walk_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
   EXTERNAL fmt::fmt

@@ -9,6 +9,7 @@
 #include "sim/internal/queue_workload.h"
 #include "sim/internal/recorded_workload.h"
 #include "sim/internal/scripted_workload.h"
+#include "sim/internal/walk_workload.h"
 
 #include <charconv>
 
@@ -54,6 +55,15 @@ internal::RecordedOptions recorded_options(const std::string& name, Parameters& 
 internal::ElementOptions element_options(const std::string& name, Parameters& rest) {
   internal::ElementOptions options;
   options.container = name == "lists" ? check::Container::list : check::Container::set;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = take_count(rest, "keys", options.keys);
+  options.database = take_count(rest, "database", 0);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  return options;
+}
+
+internal::WalkOptions walk_options(Parameters& rest) {
+  internal::WalkOptions options;
   options.clients = take_count(rest, "clients", options.clients);
   options.keys = take_count(rest, "keys", options.keys);
   options.database = take_count(rest, "database", 0);
@@ -122,6 +132,9 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     options.get_percent = take_count(rest, "get_percent", 0);
     options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
     return std::make_unique<internal::BulkWorkload>(world, options);
+  }
+  if (name == "walks") {
+    return std::make_unique<internal::WalkWorkload>(world, walk_options(rest));
   }
   if (name == "flood") {
     return std::make_unique<internal::FloodWorkload>(world, flood_options(rest));
