@@ -3,6 +3,7 @@ single key that has nearly all of it is named."""
 
 import contextlib
 import itertools
+import json
 import sys
 import threading
 
@@ -35,12 +36,20 @@ def load(node, database, next_command):
     assert not errors, errors[:3]
 
 
-def check_spread(node, name, database, next_command):
+def loads(node):
+    return [row["operations"] for row in json.loads(node.get("/admin/nodes")[1])["nodes"]]
+
+
+def check_spread(node, name, database, next_command, share_max=0.7):
+    """At first one node has all of the load; in the end none has more than `share_max`."""
     ostraka(node, "keyspace", "create", name, "--db", str(database), "--partition", "range",
             "--split-ops", str(SPLIT_OPS))
     with load(node, database, next_command):
         wait_until(lambda: len({shard["leader"] for shard in shards(node, name)} - {None}) == 3,
                    60, f"{name} is led by all nodes")
+        wait_until(lambda: 0 < max(now := loads(node)) <= share_max * sum(now), 60,
+                   f"the load of {name} is spread")
+        print(f"{name}: commands a second by node: {loads(node)}")
     listed = ostraka(node, "shard", "list", "--keyspace", name)
     ostraka(node, "keyspace", "drop", name, "--yes")
     return listed
@@ -67,7 +76,8 @@ def main():
         listed = check_spread(node, "prefix", 18, lambda: (
             "SET", f"{'hot:' if rng.random() < 0.9 else ''}{rng.randrange(1000)}", 1))
         assert "[hot:" in listed
-        check_spread(node, "sequential", 19, lambda: ("SET", f"{next(counter):09}", 1))
+        # The newest keys lie in one shard at any time: the nodes get them in turn.
+        check_spread(node, "sequential", 19, lambda: ("SET", f"{next(counter):09}", 1), share_max=1)
         check_hot_key(node, rng)
 
 

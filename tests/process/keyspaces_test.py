@@ -74,6 +74,14 @@ def copies(node):
     return {row["name"]: row["copies"] for row in rows(node, "nodes")}
 
 
+def is_even(node, nodes):
+    """As even as whole numbers can be: a tenth of a node's share is less than one."""
+    listed = rows(node, "nodes")
+    return len(listed) == nodes and all(
+        abs(row[what] - total / nodes) < 1
+        for what, total in (("copies", 36), ("leads", 12)) for row in listed)
+
+
 def print_balance(node, when):
     print(f"{when}:", flush=True)
     for row in rows(node, "nodes"):
@@ -128,20 +136,22 @@ def main():
             writers.wait_for_progress()
             join(cluster, "n4")
             join(cluster, "n5")
-            wait_until(lambda: min(copies(first).values(), default=0) >= 6, 60,
-                       "the new nodes take their share")
+            wait_until(lambda: is_even(first, 5), 60, "the new nodes take their share")
             print_balance(first, "two nodes more")
             writers.wait_for_progress()
 
+            assert not writers.refused, f"while nodes entered: {writers.refused}"
             cluster.nodes[1].kill()
             wait_until(lambda: is_whole(first, {"n2"}), 90, "the lost copies are made good")
             print_balance(first, "n2 lost for good")
             writers.wait_for_progress()
 
+            before_drain = dict(writers.refused)
             assert "copies left on n3: 0" in ostraka(first, "node", "drain", "n3")
             assert "sessions" not in ostraka(first, "shard", "list", "--node", "n3")
             assert "sessions" in ostraka(first, "shard", "list", "--node", "n4")
             print_balance(first, "n3 drained")
+            assert writers.refused == before_drain, f"while n3 was drained: {writers.refused}"
             writers.wait_for_progress()
 
             # What it holds is of the past: it deletes that, and takes part again.
