@@ -35,6 +35,8 @@ struct ProcessUsage {
   std::uint64_t peak_bytes = 0;  // the most that was resident
   double cpu_user_seconds = 0;
   double cpu_system_seconds = 0;
+  double reactor_user_seconds = 0;  // of these
+  double reactor_system_seconds = 0;
   std::uint64_t open_files = 0;
   std::uint64_t threads = 0;
 };

@@ -117,7 +117,8 @@ class Campaign {
         if (is_skipped(scenario)) {
           continue;
         }
-        const int bad = arguments_.plants_each ? hunt(scenario) : one(scenario, arguments_.seed + i);
+        const int bad =
+            arguments_.plants_each ? hunt(scenario) : one(scenario, arguments_.seed + i);
         if (bad != 0) {
           return bad;
         }
@@ -227,8 +228,7 @@ class Campaign {
       std::string violation;
       const std::uint64_t first = std::max(arguments_.seed, spec.first);
       for (std::uint64_t seed = first; seed < first + spec.seeds && !caught; ++seed) {
-        sim::RunOptions options{
-            .seed = seed, .jitter = seed != 1, .bug = *bug, .engine = engine_};
+        sim::RunOptions options{.seed = seed, .jitter = seed != 1, .bug = *bug, .engine = engine_};
         const base::Result<sim::RunResult> result = sim::run_scenario(scenario, options);
         if (result.has_value()) {
           totals_.simulated += result->simulated_seconds;

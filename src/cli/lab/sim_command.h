@@ -12,7 +12,7 @@ struct SimArguments {
   std::uint64_t seed = 1;
   std::uint32_t runs = 0;  // 0 = one, or with a time limit as many as fit
   std::uint32_t jobs = 1;
-  std::string bug;    // plants this bug; the run must then fail
+  std::string bug;           // plants this bug; the run must then fail
   bool plants_each = false;  // runs every bug that the scenarios name until it is caught
   // Appends one line an event; with one of the endings of a picture (.json, .html, .svg, .ndjson) a
   // record of the laboratory.

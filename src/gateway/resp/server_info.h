@@ -52,6 +52,8 @@ struct ServerFacts {
   std::uint32_t acknowledging_replicas = 0;
   double cpu_user_seconds = 0;
   double cpu_system_seconds = 0;
+  double reactor_user_seconds = 0;  // of these
+  double reactor_system_seconds = 0;
 };
 
 struct DatabaseFacts {

@@ -41,6 +41,8 @@ struct Statistics {
   std::uint64_t commands_in_flight = 0;
   std::uint64_t bytes_in = 0;
   std::uint64_t bytes_out = 0;
+  std::uint64_t reads = 0;  // in which those bytes came
+  std::uint64_t writes = 0;
 
   [[nodiscard]] CommandStatistics& of(CommandId id) {
     return commands[static_cast<std::size_t>(id)];

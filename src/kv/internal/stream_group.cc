@@ -284,7 +284,8 @@ base::Result<const GroupConsumer*> StreamGroup::consumer(std::uint64_t number) {
 
 ElementWalk StreamGroup::walk_consumers() const {
   const std::string first = row_key(Row::name, head_.number);
-  return {stream_.collection(), Part::others, ElementWalk::Direction::forward, first, behind(first)};
+  return {stream_.collection(), Part::others, ElementWalk::Direction::forward, first,
+          behind(first)};
 }
 
 base::Result<std::vector<std::uint64_t>> StreamGroup::consumers() const {

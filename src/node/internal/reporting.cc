@@ -60,6 +60,8 @@ gateway::resp::ServerFacts Reporting::facts() {
   facts.memory_peak_bytes = usage.peak_bytes;
   facts.cpu_user_seconds = usage.cpu_user_seconds;
   facts.cpu_system_seconds = usage.cpu_system_seconds;
+  facts.reactor_user_seconds = usage.reactor_user_seconds;
+  facts.reactor_system_seconds = usage.reactor_system_seconds;
   return facts;
 }
 

@@ -36,9 +36,11 @@ TEST_P(Scenario, MatchesGoldenLog) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Scripts, Scenario,
-                         ::testing::Values("election", "figure7", "figure8", "old_term", "vote_durable", "rival_changes", "transfer_lease",
-                                           "read_index", "promise", "promise_restart", "lease_receipt", "prevote_term",
-                                           "joint", "single_server", "snapshot", "leader_removed",
+                         ::testing::Values("election", "figure7", "figure8", "old_term",
+                                           "vote_durable", "rival_changes", "transfer_lease",
+                                           "read_index", "promise", "promise_restart",
+                                           "lease_receipt", "prevote_term", "joint",
+                                           "single_server", "snapshot", "leader_removed",
                                            "transfer_repeated"),
                          [](const auto& tested) { return std::string(tested.param); });
 
@@ -65,22 +67,21 @@ TEST_P(PlantedScenario, IsCaught) {
   EXPECT_EQ(result.violation->substr(0, 2), planted.invariant) << *result.violation;
 }
 
-INSTANTIATE_TEST_SUITE_P(Scripts, PlantedScenario,
-                         ::testing::Values(Planted{"figure8", "commit_any_term", "R6"},
-                                           Planted{"old_term", "commit_any_term", "R6"},
-                                           Planted{"vote_durable", "vote_before_durable", "R9"},
-                                           Planted{"rival_changes", "no_config_guard", "R8"},
-                                           Planted{"transfer_lease", "lease_kept_in_transfer", "T1"},
-                                           Planted{"read_index", "read_without_own_term_commit", "C1"},
-                                           Planted{"promise", "vote_within_promise_on_reset", "T1"},
-                                           Planted{"prevote_term", "prevote_silent", "L1"},
-                                           Planted{"lease_receipt", "lease_from_receipt", "T1"},
-                                           Planted{"promise_restart",
-                                                   "vote_after_restart_within_promise", "T1"}),
-                         [](const auto& tested) {
-                           return std::string(tested.param.script) + "_" +
-                                  std::string(tested.param.bug);
-                         });
+INSTANTIATE_TEST_SUITE_P(
+    Scripts, PlantedScenario,
+    ::testing::Values(Planted{"figure8", "commit_any_term", "R6"},
+                      Planted{"old_term", "commit_any_term", "R6"},
+                      Planted{"vote_durable", "vote_before_durable", "R9"},
+                      Planted{"rival_changes", "no_config_guard", "R8"},
+                      Planted{"transfer_lease", "lease_kept_in_transfer", "T1"},
+                      Planted{"read_index", "read_without_own_term_commit", "C1"},
+                      Planted{"promise", "vote_within_promise_on_reset", "T1"},
+                      Planted{"prevote_term", "prevote_silent", "L1"},
+                      Planted{"lease_receipt", "lease_from_receipt", "T1"},
+                      Planted{"promise_restart", "vote_after_restart_within_promise", "T1"}),
+    [](const auto& tested) {
+      return std::string(tested.param.script) + "_" + std::string(tested.param.bug);
+    });
 
 }  // namespace
 }  // namespace ostraka::protocol::raft::testing

@@ -41,9 +41,9 @@ TEST_P(Scenario, MatchesGoldenLog) {
 
 INSTANTIATE_TEST_SUITE_P(Scripts, Scenario,
                          ::testing::Values("election", "histories", "later_epoch_wins", "integrity",
-                                           "overflow", "deposed", "sync", "promise", "promise_restart",
-                                           "lease_receipt", "snap", "trunc", "transfer", "joint",
-                                           "epoch_twice", "config_guard"),
+                                           "overflow", "deposed", "sync", "promise",
+                                           "promise_restart", "lease_receipt", "snap", "trunc",
+                                           "transfer", "joint", "epoch_twice", "config_guard"),
                          [](const auto& tested) { return std::string(tested.param); });
 
 struct Planted {
@@ -65,27 +65,26 @@ TEST_P(PlantedScenario, IsCaught) {
   EXPECT_EQ(result.violation->substr(0, 2), planted.invariant) << *result.violation;
 }
 
-INSTANTIATE_TEST_SUITE_P(Scripts, PlantedScenario,
-                         ::testing::Values(Planted{"election", "ack_new_leader_before_durable",
-                                                   "Z3"},
-                                           Planted{"histories", "epoch_before_history", "Z3"},
-                                           Planted{"trunc", "keep_foreign_suffix", "Z3"},
-                                           Planted{"deposed", "accept_old_epoch", "Z4"},
-                                           Planted{"later_epoch_wins", "elect_by_counter", "Z3"},
-                                           Planted{"election", "commit_without_epoch_quorum", "Z2"},
-                                           Planted{"election", "ack_before_durable", "R9"},
-                                           Planted{"overflow", "ignore_counter_limit", "Z6"},
-                                           Planted{"integrity", "broadcast_before_delivery", "Z5"},
-                                           Planted{"promise", "promise_not_kept", "T1"},
-                                           Planted{"promise_restart", "promise_lost_in_restart", "T1"},
-                                           Planted{"lease_receipt", "lease_from_receipt", "T1"},
-                                           Planted{"sync", "read_without_round", "C1"},
-                                           Planted{"epoch_twice", "accept_epoch_twice", "Z1"},
-                                           Planted{"config_guard", "no_config_guard", "R8"}),
-                         [](const auto& tested) {
-                           return std::string(tested.param.script) + "_" +
-                                  std::string(tested.param.bug);
-                         });
+INSTANTIATE_TEST_SUITE_P(
+    Scripts, PlantedScenario,
+    ::testing::Values(Planted{"election", "ack_new_leader_before_durable", "Z3"},
+                      Planted{"histories", "epoch_before_history", "Z3"},
+                      Planted{"trunc", "keep_foreign_suffix", "Z3"},
+                      Planted{"deposed", "accept_old_epoch", "Z4"},
+                      Planted{"later_epoch_wins", "elect_by_counter", "Z3"},
+                      Planted{"election", "commit_without_epoch_quorum", "Z2"},
+                      Planted{"election", "ack_before_durable", "R9"},
+                      Planted{"overflow", "ignore_counter_limit", "Z6"},
+                      Planted{"integrity", "broadcast_before_delivery", "Z5"},
+                      Planted{"promise", "promise_not_kept", "T1"},
+                      Planted{"promise_restart", "promise_lost_in_restart", "T1"},
+                      Planted{"lease_receipt", "lease_from_receipt", "T1"},
+                      Planted{"sync", "read_without_round", "C1"},
+                      Planted{"epoch_twice", "accept_epoch_twice", "Z1"},
+                      Planted{"config_guard", "no_config_guard", "R8"}),
+    [](const auto& tested) {
+      return std::string(tested.param.script) + "_" + std::string(tested.param.bug);
+    });
 
 }  // namespace
 }  // namespace ostraka::protocol::zab::testing

@@ -66,6 +66,10 @@ node::ProcessUsage LinuxProcess::sample_load() {
     usage.cpu_system_seconds = seconds(used.ru_stime);
     usage.peak_bytes = static_cast<std::uint64_t>(used.ru_maxrss) * 1024;
   }
+  if (::getrusage(RUSAGE_THREAD, &used) == 0) {  // it is the reactor that asks
+    usage.reactor_user_seconds = seconds(used.ru_utime);
+    usage.reactor_system_seconds = seconds(used.ru_stime);
+  }
   return usage;
 }
 

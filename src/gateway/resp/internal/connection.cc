@@ -83,6 +83,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
   if (phase_ == Phase::ended) {
     return bytes.size();
   }
+  ++server_.statistics.reads;
   server_.statistics.bytes_in += bytes.size() - std::min(held_bytes_, bytes.size());
   client_.last_active = server_.executor.now();
   processing_ = true;
@@ -351,6 +352,7 @@ void Connection::flush() {
     return;
   }
   if (!out_.empty()) {
+    ++server_.statistics.writes;
     server_.statistics.bytes_out += out_.size();
     if (out_.size() >= kHandOverBytes) {
       times_.large_reply = server_.executor.now();

@@ -65,7 +65,10 @@ void write_memory(const InfoInput& in, Out out) {
                  in.server.memory.status().used_bytes, at_rest::kMemory);
 }
 
-void write_persistence(const InfoInput& /*in*/, Out out) {
+void write_persistence(const InfoInput& in, Out out) {
+  // As LASTSAVE: what was acknowledged is on disk.
+  fmt::format_to(out, "rdb_last_save_time:{}\r\n",
+                 in.server.router.log_time_now().as_milliseconds() / 1000);
   fmt::format_to(out,
                  "loading:0\r\nrdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok\r\n"
                  "aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_last_write_status:ok\r\n{}",
@@ -83,6 +86,8 @@ void write_stats(const InfoInput& in, Out out) {
                  s.error_replies, in.server.channels.names(codec::ChannelKind::channel),
                  in.server.channels.names(codec::ChannelKind::pattern),
                  in.server.channels.names(codec::ChannelKind::shard));
+  fmt::format_to(out, "total_reads_processed:{}\r\ntotal_writes_processed:{}\r\n", s.reads,
+                 s.writes);
   fmt::format_to(out,
                  "tracking_total_keys:{}\r\ntracking_total_items:{}\r\n"
                  "tracking_total_prefixes:{}\r\n",
@@ -107,6 +112,8 @@ void write_replication(const InfoInput& in, Out out) {
 void write_cpu(const InfoInput& in, Out out) {
   fmt::format_to(out, "used_cpu_sys:{:.6f}\r\nused_cpu_user:{:.6f}\r\n{}",
                  in.facts.cpu_system_seconds, in.facts.cpu_user_seconds, at_rest::kCpu);
+  fmt::format_to(out, "used_cpu_sys_main_thread:{:.6f}\r\nused_cpu_user_main_thread:{:.6f}\r\n",
+                 in.facts.reactor_system_seconds, in.facts.reactor_user_seconds);
 }
 
 void write_modules(const InfoInput& /*in*/, Out /*out*/) {}
