@@ -139,6 +139,27 @@ TEST_F(Slow, WaitingDoesNotCount) {
   }
 }
 
+TEST_F(Slow, APipelineCountsItsTimeOnce) {
+  const auto microseconds_of = [this](int commands) {
+    client->command("CONFIG RESETSTAT");
+    std::string pipeline;
+    for (int i = 0; i < commands; ++i) {
+      pipeline += encode({"SET", "k", "v"});
+    }
+    world.router.hold = true;
+    client->ask(pipeline);
+    world.router.release();
+    world.settle();
+    client->take();
+    const std::string all = client->command("INFO commandstats");
+    const std::string line = "cmdstat_set:calls=" + std::to_string(commands) + ",usec=";
+    return std::stoll(all.substr(all.find(line) + line.size()));
+  };
+  const std::int64_t of_one = microseconds_of(1);
+  EXPECT_GT(of_one, 0);
+  EXPECT_LT(microseconds_of(20), 2 * of_one);
+}
+
 TEST(SlowLog, IsBoundedInEntriesAndBytes) {
   SlowLog log;
   for (int i = 0; i < 10; ++i) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/histogram.h"
+#include "base/time.h"
 #include "gateway/resp/command_table.h"
 
 #include <array>
@@ -23,6 +24,8 @@ struct CommandStatistics {
   std::uint64_t rejected = 0;                   // refused before execution: arity, authentication …
   std::uint64_t failed = 0;                     // answered with an error
   std::unique_ptr<base::Histogram> latency_ns;  // null until the first call
+  // Without the time in which they waited behind other commands: Statistics::counted_until.
+  base::Duration own_time;
 };
 
 struct Statistics {
@@ -43,6 +46,9 @@ struct Statistics {
   std::uint64_t bytes_out = 0;
   std::uint64_t reads = 0;  // in which those bytes came
   std::uint64_t writes = 0;
+  // When the last command ended. Each moment counts for one command only, the next to end: else a
+  // pipeline of thousands would count its whole time for each of them.
+  base::Instant counted_until;
 
   [[nodiscard]] CommandStatistics& of(CommandId id) {
     return commands[static_cast<std::size_t>(id)];

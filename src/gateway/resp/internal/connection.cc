@@ -487,7 +487,10 @@ void Connection::account(CommandId id, base::Instant started, std::string_view r
   if (statistics.latency_ns == nullptr) {
     statistics.latency_ns = std::make_unique<base::Histogram>();
   }
-  const base::Duration took = std::max(server_.executor.now() - started, base::Duration());
+  const base::Instant now = server_.executor.now();
+  const base::Duration took = std::max(now - started, base::Duration());
+  const base::Instant counted = std::exchange(server_.statistics.counted_until, now);
+  statistics.own_time = statistics.own_time + std::min(took, now - counted);
   statistics.latency_ns->record(static_cast<std::uint64_t>(took.as_nanoseconds()));
   if (took >= server_.options.slow_log_from || took >= server_.options.latency_event_from) {
     note_slow(id, took, slot);
