@@ -36,7 +36,7 @@ TEST_P(Scenario, MatchesGoldenLog) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Scripts, Scenario,
-                         ::testing::Values("election", "figure7", "figure8", "old_term",
+                         ::testing::Values("election", "figure7", "figure8", "own_term",
                                            "vote_durable", "rival_changes", "transfer_lease",
                                            "read_index", "promise", "promise_restart",
                                            "lease_receipt", "prevote_term", "joint",
@@ -70,7 +70,7 @@ TEST_P(PlantedScenario, IsCaught) {
 INSTANTIATE_TEST_SUITE_P(
     Scripts, PlantedScenario,
     ::testing::Values(Planted{"figure8", "commit_any_term", "R6"},
-                      Planted{"old_term", "commit_any_term", "R6"},
+                      Planted{"own_term", "commit_any_term", "R6"},
                       Planted{"vote_durable", "vote_before_durable", "R9"},
                       Planted{"rival_changes", "no_config_guard", "R8"},
                       Planted{"transfer_lease", "lease_kept_in_transfer", "T1"},
