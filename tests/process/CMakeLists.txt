@@ -130,8 +130,8 @@ foreach(name IN ITEMS
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()
 endforeach()
-# These measure how soon an answer comes.
-foreach(name IN ITEMS many_connections unfit_leader)
+# These measure how soon an answer comes, or need the whole disk to get one in time.
+foreach(name IN ITEMS largest many_connections unfit_leader)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES RUN_SERIAL TRUE)
   endif()

@@ -18,13 +18,26 @@ def insist(client, *words):
     return wait_until(attempt, 120, f"an answer to {words[0]}")
 
 
+def write_largest(cluster, client, one, two):
+    """Where the outcome is unknown it looks, as users are told to. Sent again every five seconds,
+    the command would keep a slow disk from ever finishing one in time."""
+    def is_written():
+        reply = client.pipeline([("MSET", "a", one, "b", two)])[0]
+        if not isinstance(reply, RedisError):
+            return reply == "OK"
+        assert not str(reply).startswith("ERR"), reply
+        cluster.wait_until_whole(60)
+        return insist(client, "STRLEN", "b") == len(two)
+    wait_until(is_written, 120, "MSET is done")
+
+
 def check_largest_of_all(cluster):
     """A command of 96 MB and answers of up to 256 MB, through each node."""
     value = b"v" * (48 * MEGA - 16)
     for number, node in enumerate(cluster.nodes):
         with node.client(60) as client:
             one, two = value[number:], value[number + 1:]
-            assert insist(client, "MSET", "a", one, "b", two) == "OK"
+            write_largest(cluster, client, one, two)
             assert insist(client, "MGET", "a", "b", "a", "b", "a") == [one, two, one, two, one]
             refused = insist(client, "MGET", *["a"] * 9)
             assert isinstance(refused, RedisError) and "limit" in str(refused), "432 MB"
