@@ -31,9 +31,8 @@
 //   refuse n2                        this node may refuse to start
 //   expect_refusal n2 TEXT           … and must have done so, with a reason that contains TEXT
 //   mark NAME                        a rare path that this scenario must have taken in some run
-//   planted raft:vote_twice 200       a planted bug, and the number of seeds within which it must
-//   be
-//                                    caught; `200 from 2`: the first of them is 2
+//   planted raft:vote_twice 200      a planted bug, and the number of seeds within which it must
+//                                    be caught; `200 from 2`: the first of them is 2
 // '#' begins a comment. Machines: n1 …, leader, follower, random, all.
 #pragma once
 
