@@ -130,8 +130,9 @@ base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t version = in.u8();
   const std::uint8_t kind = in.u8();
-  if (in.ok() && (version < kVersion || version > kVersionWithController || kind < 1 || kind > 6)) {
-    return base::fail(base::ErrorCode::format_unknown, "step of a shard");
+  if (version < kVersion || version > kVersionWithController || kind < 1 || kind > 6) {
+    return base::fail(in.ok() ? base::ErrorCode::format_unknown : base::ErrorCode::malformed,
+                      "step of a shard");
   }
   ShardStep step;
   step.kind = static_cast<ShardStepKind>(kind);
