@@ -270,8 +270,8 @@ class Started:
         shutil.rmtree(self.folder, ignore_errors=True)
 
 
-def start_redis(*flags):
-    program = shutil.which("redis-server")
+def start_redis(*flags, program=None):
+    program = program or shutil.which("redis-server")
     if program is None:
         return None
     folder, endpoint = tempfile.mkdtemp(prefix="ostraka-redis-"), free_endpoint()

@@ -4,13 +4,16 @@ replies and the events that they tell.
 
 Usage: field_differential.py --server PROGRAM [--seed N] [--count N]
 
-Needs a redis-server of 7.4 or later on the PATH; with 8.0 or later HGETEX, HSETEX and HGETDEL are
-compared too. Exit code: 0 no difference, 1 one was found, 77 skipped.
+Needs a redis-server of 7.4 or later, named by OSTRAKA_NEWER_REDIS or on the PATH; with 8.0 or later
+HGETEX, HSETEX and HGETDEL are compared too. Exit code: 0 no difference, 1 one was found, 77
+skipped.
 """
 
 import argparse
+import os
 import random
 import re
+import shutil
 import sys
 
 from covered import Covered
@@ -29,16 +32,24 @@ WRONG = ("x", "-1", "", "1.5", "9223372036854775807", "70368744177664")
 
 
 def start_newer_redis(*flags):
-    """The server and its version; no server, and it says why, unless its fields can expire."""
-    server, version = start_redis(*flags), ()
+    """The server and its version; no server, and it says why, unless its fields can expire.
+    One that was asked for by name and does not fit is a failure."""
+    named = os.environ.get("OSTRAKA_NEWER_REDIS")
+    program = named and shutil.which(named)
+    if named and not program:
+        sys.exit("OSTRAKA_NEWER_REDIS=%s is no program" % named)
+    server, version = start_redis(*flags, program=program and os.path.abspath(program)), ()
     if server is not None:
         info = Connection(server.endpoint).ask("INFO", "server").content
         version = tuple(map(int, re.search(rb"redis_version:(\d+)\.(\d+)", info).groups()))
         if version >= (7, 4):
             return server, version
         server.stop()
-    print("skipped: fields expire from Redis 7.4 on, and here is",
-          ".".join(map(str, version)) or "none")
+    reason = "fields expire from Redis 7.4 on, and here is %s" % (
+        ".".join(map(str, version)) or "none")
+    if named:
+        sys.exit("OSTRAKA_NEWER_REDIS=%s: %s" % (named, reason))
+    print("skipped: %s; OSTRAKA_NEWER_REDIS names another redis-server" % reason)
     return None, version
 
 

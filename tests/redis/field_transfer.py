@@ -3,7 +3,7 @@
 Usage: field_transfer.py own | redis
 
 own: through a file of the cluster itself. redis: from a Redis of 7.4 or later that is followed, and
-back to it.
+back to it; OSTRAKA_NEWER_REDIS names one that is not on the PATH.
 """
 
 import signal
