@@ -1,11 +1,14 @@
 """`ostraka import` at its edges: deadlines that are renewed while it is behind, every way to end,
-databases, and commands that only a source may send.
+databases, commands that only a source may send, files of other versions, and a source that takes no
+replica.
 
 Usage: follow_transfer.py [CASE ...]
 """
 
 import contextlib
+import os
 import pathlib
+import select
 import signal
 import socket
 import struct
@@ -14,6 +17,7 @@ import sys
 import threading
 
 import differential
+import old_files
 from harness import Cluster, skip, wait_until
 from resp_client import Connection, encode
 from transfer import FAR, begin, run
@@ -21,6 +25,7 @@ from transfer import FAR, begin, run
 PAST = 1000
 PLACE = "ostraka:import"
 SAVED = pathlib.Path(__file__).resolve().parents[2] / "src/rdb/testdata"
+OLD = pathlib.Path(__file__).resolve().parent / "testdata"
 
 
 def length(number):
@@ -238,6 +243,63 @@ def files_of_newer_servers(ours, endpoint):
     assert ours.ask("HPEXPIRETIME", "h", "FIELDS", 1, "a").content[0].content == FAR
 
 
+def files_of_older_servers(ours, endpoint):
+    for name in ("redis_5_0", "redis_6_2"):
+        ours.ask("FLUSHALL")
+        run("import", f"{OLD}/{name}.rdb", "--endpoint", endpoint)
+        old_files.assert_filled(ours)
+
+
+def source_that_takes_no_replica(ours, endpoint):
+    many = [b"many:%d" % i for i in range(2500)]  # more than a page of SCAN
+    with real_redis() as (server, redis):
+        old_files.fill(redis)
+        redis.ask("MSET", *(word for key in many for word in (key, key)))
+        redis.ask("ACL", "SETUSER", "default", "-psync", "-sync")
+        words = ("import", f"redis://{server.endpoint}", "--endpoint", endpoint)
+        assert "cannot be followed" in run(*words, "--follow", code=1)
+        assert ours.ask("DBSIZE").content == 0
+        assert "read one by one" in run(*words)
+    assert old_files.plain(ours.ask("MGET", *many)) == many
+    ours.ask("DEL", *many)
+    old_files.assert_filled(ours)
+
+
+def progress_on_a_terminal(ours, endpoint):
+    """The second half of the dump comes byte by byte until a line has said so."""
+    value, clear = b"v" * (2 << 20), b"\r\x1b[K"
+    dump, sent, shown = dump_of(b"\x00" + text(b"k") + text(value)), 1 << 20, b""
+    screen, terminal = os.openpty()
+
+    def shows(wanted):
+        nonlocal shown
+        while select.select([screen], [], [], 0)[0]:
+            shown += os.read(screen, 4096)
+        return wanted in shown
+
+    def shows_after_a_byte():
+        nonlocal sent
+        sent += replica.send(dump[sent:sent + 1])
+        return shows(line)
+
+    line = clear + b"1 MB of 2 MB received"
+    with socket.create_server(("127.0.0.1", 0)) as listener, begin(
+            "import", f"redis://127.0.0.1:{listener.getsockname()[1]}", "--endpoint", endpoint,
+            stdout=subprocess.PIPE, stderr=terminal) as importing:
+        listener.settimeout(30)
+        with listener.accept()[0] as replica:
+            replica.recv(1000)
+            replica.sendall(b"+FULLRESYNC id 0\r\n$%d\r\n%s" % (len(dump), dump[:sent]))
+            wait_until(shows_after_a_byte, 30, "it shows how much has come")
+            replica.sendall(dump[sent:])
+            assert importing.wait(60) == 0
+        assert b"received" not in importing.stdout.read()
+    wait_until(lambda: shows(line + clear), 30, "the line is wiped")
+    os.close(screen)
+    os.close(terminal)
+    assert ours.ask("GET", "k").content == value
+
+
 def long_key(_, endpoint):
     source = Source(dump_of(string_key(b"k" * 70000, FAR)))
     told = run("import", f"redis://{source.endpoint}", "--endpoint", endpoint, code=1)
@@ -246,7 +308,8 @@ def long_key(_, endpoint):
 
 CASES = (renewed_deadlines, lost_source, killed_import, database_of_a_replica,
          followed_database_that_is_not_here, swapped_databases, commands_of_other_versions,
-         files_of_newer_servers, long_key, read_database_that_is_not_here, functions)
+         files_of_newer_servers, files_of_older_servers, progress_on_a_terminal, long_key,
+         read_database_that_is_not_here, source_that_takes_no_replica, functions)
 
 
 def main():
