@@ -1,12 +1,16 @@
 """TLS between the nodes: a running cluster moves to it node by node, and then takes no node whose
 certificate is another authority's, another node's, one for clients, or its own only by a wildcard
-or the common name."""
+or the common name. A new node enters only with a certificate of its own, and that of a member which
+was removed does not bring its data directory back."""
 
+import json
 import pathlib
 import time
 
 from certificates import Authority, Certificate
 from harness import Cluster, Node, wait_until
+
+REFUSED = 6  # exit code of a server that its cluster refuses
 
 
 def shown(certificate: Certificate, authority: Authority, how: str) -> list[str]:
@@ -60,6 +64,62 @@ def check_refused(cluster: Cluster, certificate: Certificate, authority: Authori
     cluster.wait_until_whole()
 
 
+def members(cluster: Cluster) -> list[str]:
+    status, body = cluster.nodes[0].get("/admin/members")
+    assert status == 200, body
+    return sorted(member["name"] for member in json.loads(body)["members"])
+
+
+def ask_to_join(node: Node, asked: Node, certificate: Certificate, authority: Authority) -> None:
+    node.wipe()
+    node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{asked.peer}",
+                  *shown(certificate, authority, "on")]
+    node.start(wait=False)
+
+
+def assert_gives_up(node: Node, reason: str) -> None:
+    wait_until(node.has_ended, 30, f"{node.name} gives up")
+    assert node.process.returncode == REFUSED and reason in node.last_line(), node.last_line()
+
+
+def check_join(cluster: Cluster, authority: Authority, foreign: Authority) -> Node:
+    """Through a node that does not lead, so that it shows its certificate to two."""
+    leader = cluster.wait_for_leader()
+    asked = next(node for node in cluster.nodes if node is not leader)
+    node = cluster.add_node("n4")
+    start = len(asked.output())
+    ask_to_join(node, asked, foreign.issue("n4-foreign", "DNS:n4"), authority)
+    wait_until(lambda: b"is not believed" in asked.output(start), 20, "it is not believed")
+    node.kill()  # it would ask again and again
+    for names, reason in ((["DNS:n2", "IP:127.0.0.1"], "that of n2, not of n4"),
+                          (["DNS:n5"], "neither n4 nor 127.0.0.1")):
+        ask_to_join(node, asked, authority.issue("n4-other", *names), authority)
+        assert_gives_up(node, reason)
+    assert members(cluster) == ["n1", "n2", "n3"]
+    ask_to_join(node, asked, authority.issue("n4", "DNS:n4"), authority)
+    node.wait_until_ready()
+    cluster.wait_for_leader()
+    assert members(cluster) == ["n1", "n2", "n3", "n4"]
+    with node.client() as client:
+        assert client.call("GET", "step5") == b"on"
+    return node
+
+
+def check_removed(cluster: Cluster, node: Node) -> None:
+    """It is down meanwhile, so it comes back as the member that it was, with a good certificate."""
+    assert node.stop() == 0, node.last_line()
+
+    def is_removed() -> bool:
+        status, body = cluster.nodes[0].post("/admin/member/remove", {"name": node.name})
+        assert status == 200 or "membership_pending" in body, body  # it was still announced
+        return bool(status == 200)
+    wait_until(is_removed, 20, f"{node.name} is removed")
+    cluster.wait_until_whole()
+    node.start(wait=False)
+    assert_gives_up(node, "'n4' was removed from its cluster")
+    assert members(cluster) == ["n1", "n2", "n3"]
+
+
 def main() -> None:
     with Cluster(3) as cluster:
         folder = pathlib.Path(cluster.folder)
@@ -77,6 +137,7 @@ def main() -> None:
                       "is for clients, not for a node")
         check_refused(cluster, authority.issue("anybody", "DNS:*", "DNS:n*", common_name="n3"),
                       authority, "neither n3 nor 127.0.0.1")
+        check_removed(cluster, check_join(cluster, authority, foreign))
     print("ok")
 
 
