@@ -2,12 +2,20 @@
 
 import pathlib
 
+from harness import wait_until
+
 
 def square(journal, number):
     """Leaves a line each time, outside the database that is tested."""
     with open(journal, "a", encoding="ascii") as file:
         file.write(f"{number}\n")
     return number * number
+
+
+def square_when_told(journal, number, sign):
+    result = square(journal, number)
+    wait_until(pathlib.Path(sign).exists, 120, "the job may end")
+    return result
 
 
 def done(journal):

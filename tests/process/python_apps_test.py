@@ -2,7 +2,8 @@
 nodes whose leader is killed in the middle. No job is lost or done twice, no limit is passed.
 
 They speak to the two nodes that stay. Of a connection that breaks they promise nothing, with Redis
-neither: a job that was popped for it is gone. Clients of the node that dies are in scripts_test.py,
+neither: a job that was popped for it is gone. So the one worker of RQ that loses its own node holds
+a job at that moment and asks for none. More clients of the node that dies are in scripts_test.py,
 queues_test.py and node_apps_test.py.
 """
 
@@ -18,6 +19,7 @@ import sys
 import threading
 
 import jobs
+from balancer import balancer
 from harness import Cluster, die_with_parent, wait_until
 from redis_py import missing, redis
 
@@ -31,6 +33,7 @@ except ImportError as error:
 
 PATIENCE = 60  # seconds
 CLIENTS = 4
+RQ_WORKER = ["-c", "import rq.cli; rq.cli.main()", "worker", "--url"]
 
 
 @contextlib.contextmanager
@@ -87,8 +90,7 @@ def check_celery(urls, kill, folder):
 def check_rq(urls, kill, folder):
     count, journal = 60, folder / "rq"
     queue = rq.Queue(connection=redis.from_url(urls[0]))
-    command = ["-c", "import rq.cli; rq.cli.main()", "worker", "--url"]
-    with workers(folder, [[*command, url] for url in urls]):
+    with workers(folder, [[*RQ_WORKER, url] for url in urls]):
         wait_until(lambda: rq.Worker.count(queue=queue) == 2, PATIENCE, "both workers are there")
         sent = submit_through_a_kill(lambda *given: queue.enqueue(jobs.square, *given), count,
                                      journal, kill)
@@ -97,6 +99,29 @@ def check_rq(urls, kill, folder):
         assert queue.count == queue.failed_job_registry.count == 0
     assert jobs.done(journal) == list(range(count)), jobs.done(journal)
     return f"RQ: {count} jobs done once, with their results"
+
+
+def check_rq_at_the_leader(cluster, folder):
+    """The worker ends its job at another node, and takes the next ones there."""
+    count, journal, sign = 4, folder / "rq-moving", folder / "sign"
+    leader = cluster.wait_for_leader()
+    ports = [leader.redis, *(node.redis for node in cluster.nodes if node is not leader)]
+    queue = rq.Queue("moving", connection=redis.from_url(f"redis://127.0.0.1:{ports[2]}"))
+    journal.touch()
+    sent = [queue.enqueue(jobs.square_when_told, str(journal), number, str(sign))
+            for number in range(count)]
+    with balancer(ports) as front, workers(folder, [
+            [*RQ_WORKER, f"redis://127.0.0.1:{front.server_address[1]}", queue.name]]):
+        wait_until(lambda: jobs.done(journal) == [0], PATIENCE, "it holds the first job")
+        assert set(front.standing) == {leader.redis}
+        leader.kill()
+        wait_until(lambda: leader.redis not in front.standing, PATIENCE, "its connections break")
+        sign.touch()
+        wait_until(lambda: queue.finished_job_registry.count == count, PATIENCE, "every job")
+        assert [job.return_value() for job in sent] == [n * n for n in range(count)]
+        assert queue.count == queue.failed_job_registry.count == 0
+    assert jobs.done(journal) == list(range(count)), jobs.done(journal)
+    return f"RQ: {count} jobs done once by a worker that has lost its node"
 
 
 def side_by_side(client, urls):
@@ -153,6 +178,7 @@ def main():
             gc.collect()  # results of Celery speak to their node when they go, and it may be next
             leader.start()
             cluster.wait_until_whole()
+        print(" ", check_rq_at_the_leader(cluster, pathlib.Path(cluster.folder)), flush=True)
     print("ok")
 
 

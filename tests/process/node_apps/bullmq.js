@@ -1,19 +1,38 @@
 // Plain, delayed and prioritised jobs are each done once, and their results are told. The leader is
-// killed while a worker holds a job. One producer is connected to it and sends again what had no
-// answer, for which BullMQ promises one job for an id. Workers are at the other nodes: a job that
-// is on its way to a broken connection comes again only after a minute, and may be done twice.
+// killed in the middle. One producer is connected to it and sends again what had no answer, for
+// which BullMQ promises one job for an id. So is one of three workers, which ends the job that it
+// holds at another node and goes on there. It asks for no job at that moment: one that is on its
+// way to a broken connection comes again only after a minute, and may be done twice.
 import assert from "node:assert/strict";
 import {FlowProducer, Queue, QueueEvents, Worker} from "bullmq";
-import {followers, killLeader, leader, numbersBelow, restartLeader, waitUntil} from "./cluster.js";
+import {
+  balancer, followers, killLeader, leader, numbersBelow, restartLeader, waitUntil,
+} from "./cluster.js";
 
 const JOBS = 300;
 const KINDS = [{}, {delay: 50}, {priority: 3}];
 const done = [];
 const told = [];
 
+const front = await balancer([leader, ...followers]);
+let jobsOfMoving = 0;
+
 async function square({data: {number}}) {
-  if (done.push(number) === JOBS / 10) {
+  if (done.push(number) > JOBS / 3) {
+    await waitUntil(() => jobsOfMoving > 1, "the worker that has lost its node goes on");
+  }
+  return number * number;
+}
+
+async function squareAndMove({data: {number}}) {
+  done.push(number);
+  jobsOfMoving += 1;
+  if (jobsOfMoving === 1) {
+    await waitUntil(() => done.length >= JOBS / 10, "the others work");
+    assert.deepEqual([...front.reached], [leader]);
     await killLeader();
+  } else if (jobsOfMoving === 2) {
+    assert.ok(front.reached.has(followers[0]));
     await restartLeader();
   }
   return number * number;
@@ -30,11 +49,17 @@ assert.equal(await parts.getWaitingCount(), children.length);
 const events = new QueueEvents("squares", {connection: followers[1], lastEventId: "0"});
 events.on("completed", ({returnvalue}) => told.push(returnvalue));
 const workers = followers.map((connection) => new Worker("squares", square, {connection}));
+const moving = new Worker("squares", squareAndMove, {connection: front.connection});
 const queues = [followers[0], leader].map((connection) => new Queue("squares", {connection}));
 for (const part of [events, ...workers, queues[0]]) {
   part.on("error", assert.ifError);
 }
-queues[1].on("error", () => {});  // it connects again by itself
+for (const part of [moving, queues[1]]) {
+  part.on("error", () => {});  // it connects again by itself
+}
+for (const worker of [moving, ...workers]) {
+  worker.on("failed", (_, error) => assert.ifError(error));
+}
 
 await Promise.all(queues.map(async (queue, first) => {
   for (let number = first; number < JOBS; number += queues.length) {
@@ -50,6 +75,7 @@ for (const queue of queues) {
   const counts = Object.entries(await queue.getJobCounts());
   assert.deepEqual(counts.filter(([, count]) => count > 0), [["completed", JOBS]]);
 }
-await Promise.all([events, flows, parts, ...workers, ...queues].map((part) => part.close()));
+await Promise.all(
+  [events, flows, parts, moving, ...workers, ...queues].map((part) => part.close()));
 console.log(`BullMQ: ${JOBS} jobs done once, with their results`);
 process.exit(0);

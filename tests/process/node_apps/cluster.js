@@ -1,6 +1,7 @@
 // The cluster of node_apps_test.py, as a program sees it that was started by it.
 import assert from "node:assert/strict";
 import {once} from "node:events";
+import {connect, createServer} from "node:net";
 import {createInterface} from "node:readline";
 import {setTimeout} from "node:timers/promises";
 
@@ -20,6 +21,27 @@ async function order(what) {
 export const killLeader = () => order("kill");
 // Over when it has caught up.
 export const restartLeader = () => order("restart");
+
+// An address as a load balancer gives it: each connection goes to the first of these nodes that
+// takes it, and breaks with that node. `reached` has the nodes that have taken one.
+export async function balancer(nodes) {
+  const reached = new Set();
+  const server = createServer({noDelay: true}, async (client) => {
+    client.on("error", () => {});  // "close" follows
+    for (const node of nodes) {
+      const onward = connect({...node, noDelay: true});
+      if (await once(onward, "connect").catch(() => false)) {
+        reached.add(node);
+        onward.on("error", () => {}).on("close", () => client.destroy());
+        client.on("close", () => onward.destroy()).pipe(onward).pipe(client);
+        return;
+      }
+    }
+    client.destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return {connection: {host: "127.0.0.1", port: server.address().port}, reached};
+}
 
 export async function waitUntil(condition, what) {
   const end = performance.now() + PATIENCE_MS;
