@@ -32,12 +32,15 @@ if(TARGET ostraka)
   add_test(NAME redis.waiting
            COMMAND ${Python3_EXECUTABLE} tests/redis/waiting.py --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME redis.channels
+           COMMAND ${Python3_EXECUTABLE} tests/redis/channels.py --server $<TARGET_FILE:ostraka>
+           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.dumps
            COMMAND ${Python3_EXECUTABLE} tests/redis/dumps.py --server $<TARGET_FILE:ostraka>
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(redis.differential redis.stream_differential redis.event_differential
                        redis.script_differential redis.field_differential redis.waiting redis.dumps
-                       redis.command_table
+                       redis.command_table redis.channels
                        PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 300)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)
