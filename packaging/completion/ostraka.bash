@@ -47,7 +47,7 @@ _ostraka() {
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls' ;;
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls' ;;
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --tls --values' ;;
-    'import') words='--cacert --cert --endpoint --finish --follow --help --key --password --password-file --replace --spool --tls' ;;
+    'import') words='--cacert --cert --endpoint --finish --follow --help --key --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls' ;;
     'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --tls' ;;
     'bench') words='--backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;
     'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;

@@ -10,6 +10,7 @@
 #include "cli/internal/redis_server.h"
 #include "cli/internal/refusals.h"
 #include "cli/internal/replication_source.h"
+#include "cli/internal/tls_flags.h"
 #include "rdb/file.h"
 
 #include <CLI/CLI.hpp>
@@ -43,8 +44,9 @@ class ImportCommand final : public Command {
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("import", "Copy the keys of a Redis into the cluster");
     CLI::Option* source = app->add_option(
-        "source", source_, "A file dump.rdb, or redis://[[USER]:PASSWORD@]HOST:PORT");
+        "source", source_, "A file dump.rdb, or redis[s]://[[USER]:PASSWORD@]HOST:PORT");
     target_.declare(*app);
+    source_tls_.declare(*app);
     app->add_flag("--replace", replaces_,
                   "Databases may have keys already: those of the same name are replaced");
     app->add_flag("--follow", follows_,
@@ -138,6 +140,25 @@ class ImportCommand final : public Command {
     return !follows_ && piece.expires_ms.has_value() && *piece.expires_ms <= now_ms();
   }
 
+  base::Result<RedisServer> source_server() const {
+    OSTRAKA_ASSIGN(RedisServer server, parse_redis_url(source_));
+    if (const char* password = std::getenv("OSTRAKA_SOURCE_PASSWORD");
+        password != nullptr && server.password.empty()) {
+      server.password = password;
+    }
+    if (asks_for_tls(source_)) {
+      server.tls = target_.server().tls;
+      if (server.tls == nullptr || source_tls_.is_given()) {
+        OSTRAKA_ASSIGN(server.tls, source_tls_.load());
+      }
+    } else if (source_tls_.is_given()) {
+      // Else the password would go in the clear for whoever thinks that it does not.
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "--source-cacert and --source-cert need a source rediss://HOST:PORT");
+    }
+    return server;
+  }
+
   int open(DumpFile& file) {
     if (source_.find("://") == std::string::npos) {
       if (follows_) {
@@ -152,14 +173,10 @@ class ImportCommand final : public Command {
       file = *std::move(opened);
       return kExitOk;
     }
-    auto server = parse_redis_url(source_, target_.server().tls);
+    auto server = source_server();
     if (!server.has_value()) {
       complain(server.error().context);
       return kExitUsage;
-    }
-    if (const char* password = std::getenv("OSTRAKA_SOURCE_PASSWORD");
-        password != nullptr && server->password.empty()) {
-      server->password = password;
     }
     source_ = server->address;  // without the password
     if (const char* const folder = std::getenv("TMPDIR"); spool_.empty()) {
@@ -330,6 +347,7 @@ class ImportCommand final : public Command {
   }
 
   std::string source_;
+  SourceTlsFlags source_tls_;
   RedisFlags target_;
   bool replaces_ = false;
   bool follows_ = false;

@@ -43,7 +43,7 @@ def check_clients(cluster: Cluster, ports: list[int], authority: Authority,
         assert writer.set("greeting", "hello") and writer.set("large", value)
         with writer.pipeline(transaction=False) as many:
             for number in range(2000):
-                many.incr("count").get("greeting").setex(f"k{number}", 60, number)
+                many.incr("count").get("greeting").setex(f"k{number}", 600, number)
             assert many.execute()[-3:-1] == [2000, b"hello"]
     for port in ports:
         with client(port, authority, app) as reader:
@@ -129,6 +129,19 @@ def check_tools(redis_port: int, http_port: int, authority: Authority, app: Cert
                     str(authority.cert)], 1, "certificate")
 
 
+def check_import(tls_port: int, plain_port: int, authority: Authority, app: Certificate) -> None:
+    """From a source with TLS into a cluster without; here the cluster is its own source."""
+    source = ["import", f"rediss://127.0.0.1:{tls_port}", "--replace"]
+    target = ["--endpoint", f"127.0.0.1:{plain_port}"]
+    files = ["--source-cacert", str(authority.cert), "--source-cert", str(app.cert),
+             "--source-key", str(app.key)]
+    code, out, errors = run(*source, *target, *files)
+    assert code == 0 and "imported: 2003 keys" in out, (out, errors)
+    code, _, errors = run(*source, *target)
+    assert code != 0 and "certificate" in errors, errors
+    expect_refusal(["import", f"redis://127.0.0.1:{tls_port}", *target, *files], 2, "rediss://")
+
+
 def check_refusals(folder: pathlib.Path, authority: Authority) -> None:
     good = authority.issue("good")
     other = authority.issue("other")
@@ -157,6 +170,7 @@ def main() -> None:
         cluster.wait_for_leader()
         app = authority.issue("app", "DNS:app", purpose="clientAuth")
         check_clients(cluster, ports[:3], authority, app)
+        check_import(ports[0], cluster.nodes[1].redis, authority, app)
         check_foreigners(cluster.nodes[0], ports[0], authority, Authority(folder, "foreign"))
         check_https(ports[3], authority, app)
         check_tools(ports[0], ports[3], authority, app)

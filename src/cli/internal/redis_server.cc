@@ -44,23 +44,15 @@ std::string decode_percent(std::string_view text) {
 
 }  // namespace
 
-base::Result<RedisServer> parse_redis_url(const std::string& url,
-                                          const std::shared_ptr<const tls::Credentials>& tls) {
-  constexpr std::string_view kPlain = "redis://";
-  constexpr std::string_view kEncrypted = "rediss://";
+base::Result<RedisServer> parse_redis_url(const std::string& url) {
   const auto wrong = [](const std::string& what) {
     return base::fail(base::ErrorCode::invalid_argument, what);
   };
-  const bool is_encrypted = url.starts_with(kEncrypted);
-  if (!is_encrypted && !url.starts_with(kPlain)) {
+  if (!asks_for_tls(url) && !url.starts_with("redis://")) {
     return wrong("a source is a file, redis://HOST:PORT or rediss://HOST:PORT");
   }
-  if (is_encrypted && tls == nullptr) {
-    return wrong("rediss:// needs --tls, with --cacert for an authority of your own");
-  }
-  std::string_view rest = std::string_view(url).substr((is_encrypted ? kEncrypted : kPlain).size());
+  std::string_view rest = std::string_view(url).substr(url.find("//") + 2);
   RedisServer server;
-  server.tls = is_encrypted ? tls : nullptr;
   if (const std::size_t at = rest.rfind('@'); at != std::string_view::npos) {
     const std::string_view names = rest.substr(0, at);
     const std::size_t colon = names.find(':');

@@ -27,9 +27,12 @@ struct RedisServer {
   [[nodiscard]] base::Result<RedisClient> connect(base::Duration limit) const;
 };
 
-// redis://[[USER]:PASSWORD@]HOST:PORT, rediss:// with TLS. Errors: invalid_argument.
-[[nodiscard]] base::Result<RedisServer> parse_redis_url(
-    const std::string& url, const std::shared_ptr<const tls::Credentials>& tls);
+// redis://[[USER]:PASSWORD@]HOST:PORT, or rediss:// for TLS, which the caller adds. Errors:
+// invalid_argument.
+[[nodiscard]] base::Result<RedisServer> parse_redis_url(const std::string& url);
+[[nodiscard]] inline bool asks_for_tls(std::string_view url) {
+  return url.starts_with("rediss://");
+}
 
 // Milliseconds since 1970, as Redis tells deadlines.
 [[nodiscard]] std::int64_t now_ms();

@@ -25,4 +25,19 @@ class TlsFlags {
   std::string key_;
 };
 
+// The same for a second server, of which a URL says whether it speaks TLS.
+class SourceTlsFlags {
+ public:
+  // This object outlives the parsing.
+  void declare(CLI::App& app);
+  [[nodiscard]] bool is_given() const { return !authorities_.empty() || !certificate_.empty(); }
+  // Errors: as above.
+  [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load() const;
+
+ private:
+  std::string authorities_;
+  std::string certificate_;
+  std::string key_;
+};
+
 }  // namespace ostraka::cli
