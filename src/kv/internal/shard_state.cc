@@ -309,6 +309,7 @@ void ShardState::release_memory() {
   batch = engine.new_batch();
   leaving_batch_ = engine.new_batch();
   order_ = {};
+  index_changes_ = {};
 }
 
 // In key order each insert into the engine's memory begins near the one before.
@@ -328,6 +329,7 @@ void ShardState::emit_pending() {
     }
     emit(*order_[i]);
   }
+  emit_index_changes();
   elements.emit(*batch);
   if (emitted_ != applied.index) {
     emit_applied();
@@ -368,14 +370,27 @@ void ShardState::emit(Slot& slot) {
     return;
   }
   if (stored != 0) {
-    expiry_key(index_key_, shard, stored, slot.key);
-    batch->remove(port::Family::expiry, index_key_);
+    index_changes_.push_back({.due_ms = stored, .slot = &slot, .is_removal = true});
   }
   if (due != 0) {
-    expiry_key(index_key_, shard, due, slot.key);
-    batch->put(port::Family::expiry, index_key_, {});
+    index_changes_.push_back({.due_ms = due, .slot = &slot, .is_removal = false});
     first_indexed_ = std::min(first_indexed_, due);
   }
+}
+
+// In the order of the index, too: in that of the keys each would be a search of its own, and a
+// fifth of what a command costs that renews a deadline.
+void ShardState::emit_index_changes() {
+  std::ranges::stable_sort(index_changes_, {}, &IndexChange::due_ms);
+  for (const IndexChange& change : index_changes_) {
+    expiry_key(index_key_, shard, change.due_ms, change.slot->key);
+    if (change.is_removal) {
+      batch->remove(port::Family::expiry, index_key_);
+    } else {
+      batch->put(port::Family::expiry, index_key_, {});
+    }
+  }
+  index_changes_.clear();
 }
 
 // What is on its way to the engine is told again: the caller cannot find it there yet.

@@ -148,6 +148,12 @@ class ShardState {
   std::int64_t deadline_min = std::numeric_limits<std::int64_t>::min();
 
  private:
+  struct IndexChange {
+    std::int64_t due_ms = 0;
+    const Slot* slot = nullptr;
+    bool is_removal = false;
+  };
+
   [[nodiscard]] bool is_over(std::int64_t deadline_ms) const;
   [[nodiscard]] base::Status load_applied();
   [[nodiscard]] base::Status load_configuration();
@@ -156,6 +162,7 @@ class ShardState {
   void set_void(bool batch_is, bool leaving_is);
   [[nodiscard]] base::Status load_merge();
   void emit(Slot& slot);
+  void emit_index_changes();
   void emit_applied();
 
   ReadClock* read_clock_ = nullptr;   // of the read that is under way
@@ -164,6 +171,7 @@ class ShardState {
   std::uint64_t epoch_ = 0;  // of the engine, at load()
   base::BudgetShare waiting_share_{options.write_behind_budget};
   std::vector<Slot*> order_;
+  std::vector<IndexChange> index_changes_;
   model::LogIndex emitted_;  // the applied index in the batch
   std::int64_t first_indexed_ = std::numeric_limits<std::int64_t>::max();
   model::LogIndex version_;
