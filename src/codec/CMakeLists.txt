@@ -42,6 +42,7 @@ ostraka_module(
     resp_writer.h
     result_value.h
     score.h
+    script_stop.h
     stream.h
   INTERNAL_HEADERS
     internal/zigzag.h

@@ -178,15 +178,15 @@ void Reactor::turn(base::Instant wake_at) {
   sleeping_.store(true);
   poller_.wait(wait_limit(wake_at));
   sleeping_.store(false);
-  const base::Instant start = now();
+  turn_began_ = now();
   poller_.dispatch(socket_batch());
   run_resumed();
   run_ended_writes();
   run_remote();
-  timers_.fire_due(start);
+  timers_.fire_due(turn_began_);
   run_posted();
   end_turn();
-  const base::Duration took = now() - start;
+  const base::Duration took = now() - turn_began_;
   ++stats_.turns;
   stats_.slow_turns += took > options_.slow_turn ? 1U : 0U;
   stats_.longest_turn = std::max(stats_.longest_turn, took);

@@ -96,6 +96,8 @@ class Reactor final : public port::Executor {
   void on_signals(std::vector<int> signals, std::move_only_function<void(int signal)> on_signal);
 
   [[nodiscard]] const ReactorStats& stats() const { return stats_; }
+  // When it last stopped waiting.
+  [[nodiscard]] base::Instant turn_began() const { return turn_began_; }
 
   // For the sockets of this module.
   [[nodiscard]] internal::Poller& poller() { return poller_; }
@@ -146,6 +148,7 @@ class Reactor final : public port::Executor {
   std::thread::id owner_;  // none: not running
   std::unique_ptr<internal::SignalHook> signals_;
   ReactorStats stats_;
+  base::Instant turn_began_;
   std::unique_ptr<internal::SocketBatch> sockets_;  // null: not opened
   std::unique_ptr<internal::FileRing> ring_;        // null: not opened
   internal::BlockingPool pool_;                     // last: its threads end before the queues go

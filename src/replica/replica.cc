@@ -30,6 +30,8 @@ base::Status Replica::register_session(model::SessionId session) {
   return impl_->intake().add_entry(codec::EntryType::register_session, session, {});
 }
 
+void Replica::expect_command() { impl_->intake().expect_command(); }
+
 bool Replica::kill_script() { return impl_->intake().kill_script(); }
 
 base::Status Replica::request_state_hash() {

@@ -184,6 +184,9 @@ class Replica final {
                                              std::span<const base::ByteView> commands);
   // Puts a registration into the log; answered by on_result with serial 0.
   [[nodiscard]] base::Status register_session(model::SessionId session);
+  // Another node has just been asked for a command: what was submitted in this turn may wait for
+  // it, where that saves a write to the disks.
+  void expect_command();
   // Ends the script that is running now, if one is. It has done nothing then, however much it had
   // written: the log knows nothing of it yet.
   bool kill_script();

@@ -23,6 +23,9 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
 
   // Context
   void request_flush() override;
+  base::Status submit_commands(model::SessionId session, model::Serial first_serial,
+                               model::Serial acknowledged,
+                               std::span<const base::ByteView> commands) override;
   void finish(ClientSession& session, Call& call,
               const base::Result<base::ByteView>& results) override;
   // SessionOwner
@@ -48,6 +51,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
 
  private:
   void start(ClientSession& session, Call& call);
+  void count_started(ClientSession& session, bool is_read);
   void start_waiting();
   void start_later(ClientSession& session);
   [[nodiscard]] bool may_start_first(ClientSession& session);
@@ -61,6 +65,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   ReadsInLog reads_in_log_;
   std::vector<ClientSession*> all_;
   ClientSession* starting_ = nullptr;
+  std::size_t uncounted_writes_ = 0;  // beyond queue_calls_of_session, of all sessions
   bool flush_requested_ = false;
   bool stopped_ = false;
   std::unique_ptr<port::Timer> timer_;
@@ -93,6 +98,20 @@ void NodeRouter::Impl::request_flush() {
   });
 }
 
+base::Status NodeRouter::Impl::submit_commands(model::SessionId session, model::Serial first_serial,
+                                               model::Serial acknowledged,
+                                               std::span<const base::ByteView> commands) {
+  if (!waits.has_guests()) [[likely]] {
+    return shard.submit_commands(session, first_serial, acknowledged, commands);
+  }
+  request_flush();  // ahead of the shard's: what a waiter takes may share the commit
+  OSTRAKA_TRY(shard.submit_commands(session, first_serial, acknowledged, commands));
+  for (const base::ByteView command : commands) {
+    waits.foresee(command);
+  }
+  return {};
+}
+
 std::unique_ptr<Session> NodeRouter::Impl::open_session() {
   auto session = std::make_unique<ClientSession>(*this);
   session->position = all_.size();
@@ -101,7 +120,7 @@ std::unique_ptr<Session> NodeRouter::Impl::open_session() {
 }
 
 bool NodeRouter::Impl::refuse_write() {
-  const bool refused = writes.is_overloaded();
+  const bool refused = writes.is_overloaded(uncounted_writes_);
   counters.busy += refused ? 1 : 0;
   return refused;
 }
@@ -148,17 +167,26 @@ bool NodeRouter::Impl::may_start_first(ClientSession& session) {
   return true;
 }
 
+// finish() undoes it.
+void NodeRouter::Impl::count_started(ClientSession& session, bool is_read) {
+  if (is_read) {
+    ++session.reads;
+  } else if (++session.writes > options.queue_calls_of_session) {
+    ++uncounted_writes_;
+  }
+}
+
 void NodeRouter::Impl::start(ClientSession& session, Call& call) {
   if (call.read_only && !call.in_log) {
     ++counters.reads;
-    ++session.reads;
+    count_started(session, true);
     reads.submit(session, call);
   } else if (!call.in_log && refuse_write()) {
-    ++session.writes;
+    count_started(session, false);
     finish(session, call, base::fail(base::ErrorCode::busy));
   } else {
     ++counters.writes;
-    ++session.writes;
+    count_started(session, false);
     writes.submit(session, call);
   }
 }
@@ -170,7 +198,11 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
   session.bytes -= size;
   load.bytes -= size;
   --load.calls;
-  --(call.read_only && !call.in_log ? session.reads : session.writes);
+  if (call.read_only && !call.in_log) {
+    --session.reads;
+  } else if (session.writes-- > options.queue_calls_of_session) {
+    --uncounted_writes_;
+  }
   if (call.in_log) [[unlikely]] {
     reads_in_log_.end(call, results.has_value() ? results->size() : 0);
   }
@@ -220,7 +252,7 @@ void NodeRouter::Impl::abandon(ClientSession& session) {
 void NodeRouter::Impl::cancel_waiting(ClientSession& session, base::ErrorCode code) {
   while (!session.waiting.empty()) {
     Call& call = session.take_waiting();
-    ++(call.read_only ? session.reads : session.writes);
+    count_started(session, call.read_only);
     finish(session, call, base::fail(code));
   }
 }
@@ -323,7 +355,7 @@ void NodeRouter::Impl::stop() {
     }
     // Never started. The gateway may end sessions meanwhile: look at this place again.
     Call& call = session.take_waiting();
-    ++(call.read_only ? session.reads : session.writes);
+    count_started(session, call.read_only);
     finish(session, call, base::fail(base::ErrorCode::shutting_down));
   }
 }

@@ -40,11 +40,12 @@ struct RouterOptions {
   std::size_t node_bytes_max = 256U << 20;
   std::size_t node_calls_max = 256U << 10;
   // A write that would wait longer than this, besides what an answer takes without a queue, is
-  // completed with busy at once; not while fewer than so many writes are in flight. One connection
-  // may have half of them (gateway::resp::ConnectionLimits::in_flight_max). Longer: fewer refusals
-  // in a burst, and every answer behind it comes later.
+  // completed with busy at once; not while fewer than so many writes are in flight. Longer: fewer
+  // refusals in a burst, and every answer behind it comes later.
   base::Duration queue_time_max = base::Duration::milliseconds(30);
   std::size_t queue_calls_min = 2048;
+  // Of one connection no more count for that, so its own pipeline never has it refused.
+  std::size_t queue_calls_of_session = 1024;
   // Writes sent and not answered. Below kv::SessionLimits::replies_kept_max, or stored replies
   // would be forgotten before they are acknowledged. Lower: less under way to a far leader.
   std::uint32_t window_calls_max = 4096;

@@ -64,6 +64,26 @@ TEST_F(OverloadTest, FewAreNotRefusedHoweverLongTheyWait) {
   EXPECT_FALSE(is_refused());
 }
 
+class LongPipelineTest : public RouterTest {};
+
+TEST_F(LongPipelineTest, OneConnectionIsNeverRefusedForItsOwnQueue) {
+  make_router({.queue_calls_min = 4, .queue_calls_of_session = 2});
+  register_node();
+  Session& first = open();
+  for (int i = 0; i < 8; ++i) {
+    submit(first, "w");
+  }
+  run(Duration::milliseconds(500));
+  EXPECT_FALSE(router_->refuse_write());
+  answer(1, "");
+  Session& second = open();
+  submit(second, "w");
+  EXPECT_FALSE(router_->refuse_write());
+  submit(second, "w");
+  run(Duration::seconds(2));
+  EXPECT_TRUE(router_->refuse_write());
+}
+
 TEST_F(OverloadTest, TheTimeThatAnAnswerTakesOnASlowLinkIsNoQueue) {
   submit_many(1);
   wait(299);

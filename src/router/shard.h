@@ -31,6 +31,7 @@ class Shard {
                                                      model::Serial acknowledged,
                                                      std::span<const base::ByteView> commands) = 0;
   [[nodiscard]] virtual base::Status register_session(model::SessionId session) = 0;
+  virtual void expect_command() {}
   virtual void read(replica::Read& read) = 0;
   virtual void cancel_read(replica::Read& read) = 0;
   [[nodiscard]] virtual base::WallTime log_time_now() const = 0;

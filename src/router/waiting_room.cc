@@ -1,6 +1,7 @@
 #include "router/waiting_room.h"
 
 #include "base/assert.h"
+#include "codec/collection.h"
 #include "codec/operation.h"
 #include "codec/result_value.h"
 
@@ -122,6 +123,7 @@ void WaitingRoom::close() {
   for (auto& [id, queue] : queues_) {
     forget(queue);
     queue.to_be_looked_at = false;
+    queue.coming = 0;
   }
   to_look_at_.clear();
   new_guests_.clear();
@@ -131,6 +133,28 @@ void WaitingRoom::on_written(const std::vector<std::uint64_t>& awaited) {
   for (const std::uint64_t key : awaited) {
     const auto [first, last] = by_awaited_.equal_range(key);
     std::for_each(first, last, [this](const auto& entry) { look_later(*entry.second); });
+  }
+}
+
+// Not within a transaction: that may take the element away again, or put a string in its place.
+void WaitingRoom::foresee(base::ByteView command) {
+  const bool pushes = codec::is_only(command, codec::OpCode::list_push);
+  if (!open_ || (!pushes && !codec::is_only(command, codec::OpCode::sorted_put))) {
+    return;
+  }
+  codec::Operation adding;
+  if (!codec::CommandReader(command).next(adding).value_or(false) ||
+      (adding.flags & (pushes ? codec::kListIfPresent : codec::kScoreIfPresent)) != 0) {
+    return;
+  }
+  const auto found =
+      queues_.find({.keyspace = adding.keyspace,
+                    .type = pushes ? codec::DataType::list : codec::DataType::sorted_set,
+                    .key = std::string(adding.key),
+                    .mark = {}});
+  if (found != queues_.end()) {
+    ++found->second.coming;
+    look_later(found->second);
   }
 }
 
@@ -204,11 +228,12 @@ void WaitingRoom::greet(Guest& guest, std::vector<Turn>& turns) {
 }
 
 void WaitingRoom::call_from(Queue& queue, std::vector<Turn>& turns) {
+  const std::size_t coming = std::exchange(queue.coming, 0);
   if (queue.waiting.empty()) {
     return;
   }
-  const std::uint64_t elements = elements_of(queue).value_or(0);
-  while (queue.called < elements && !queue.waiting.empty()) {
+  const std::optional<std::uint64_t> elements = elements_of(queue);
+  while (elements.has_value() && queue.called < *elements + coming && !queue.waiting.empty()) {
     call(*queue.waiting.begin()->second, queue, turns);
   }
 }

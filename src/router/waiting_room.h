@@ -1,14 +1,16 @@
 // Those who wait for keys of one shard, on the node that leads it: who is called when a key has
 // something.
 //
-// The room looks at a key when it was written and when somebody comes, goes or has been called for
-// it: never otherwise. As many are called at once as there are elements, the longest waiting first.
+// The room looks at a key when it was written or is about to be, and when somebody comes, goes or
+// has been called for it: never otherwise. As many are called at once as there are elements, the
+// longest waiting first.
 // A node that does not lead keeps its room closed: who has come is remembered and nobody called.
 // docs/design/0014-waiting.md.
 //
 // Threads: one reactor. Calls nobody: call_next() says who is to be told.
 #pragma once
 
+#include "base/bytes.h"
 #include "base/time.h"
 #include "kv/state_machine.h"
 #include "model/ids.h"
@@ -57,6 +59,10 @@ class WaitingRoom {
 
   // As kv::ApplyListener::on_awaited().
   void on_written(const std::vector<std::uint64_t>& awaited);
+  // The command has been accepted for the log. If it adds to a key that is waited for, one more
+  // guest is called without waiting for its commit: what that one sends comes behind it in the log,
+  // in the same commit or in one that overlaps.
+  void foresee(base::ByteView command);
   // Who has to be told now.
   [[nodiscard]] std::vector<Turn> call_next(base::Instant now);
   // When call_next() has something to do that it could not do yet.
@@ -83,6 +89,7 @@ class WaitingRoom {
     std::size_t named = 0;  // by its guests, once for each of their keys
     std::map<Place, Guest*> waiting;
     std::size_t called = 0;  // for it, and neither gone nor waiting again
+    std::size_t coming = 0;  // foreseen since the last look
     std::uint64_t awaited = 0;
     bool to_be_looked_at = false;
   };

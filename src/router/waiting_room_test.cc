@@ -46,6 +46,40 @@ class WaitingRoomTest : public ::testing::Test {
   WaitingRoom room_{[this] { return &state_.machine(); }};
 };
 
+TEST_F(WaitingRoomTest, AForeseenPushCallsOneAndNoOtherWhenItIsApplied) {
+  enter(1, {"k"}, 10);
+  enter(2, {"k"}, 20);
+  EXPECT_EQ(called(), "");
+  room_.foresee(push_of("k"));
+  EXPECT_EQ(called(), "1:0");
+  state_.push("k");
+  EXPECT_EQ(called(), "");
+}
+
+TEST_F(WaitingRoomTest, WhoWasCalledForAPushThatNeverCameWaitsOnAtItsPlace) {
+  enter(1, {"k"}, 10);
+  enter(2, {"k"}, 20);
+  room_.foresee(push_of("k"));
+  EXPECT_EQ(called(), "1:0");
+  enter(1, {"k"}, 10);
+  EXPECT_EQ(called(), "");
+  state_.push("k");
+  EXPECT_EQ(called(), "1:0");
+}
+
+TEST_F(WaitingRoomTest, APushThatWillAddNothingCallsNobody) {
+  enter(1, {"k"});
+  enter(2, {"string"});
+  enter(3, {"scores"}, 0, codec::DataType::sorted_set);
+  EXPECT_EQ(called(), "");
+  state_.set("string");
+  room_.foresee(push_of("k", codec::kListIfPresent));
+  for (const char* key : {"other", "string", "scores"}) {
+    room_.foresee(push_of(key));
+  }
+  EXPECT_EQ(called(), "");
+}
+
 TEST_F(WaitingRoomTest, WhoWaitedLongestIsCalledAndOnlyAsManyAsThereAreElements) {
   enter(1, {"k"}, 30);
   enter(2, {"k"}, 10);

@@ -1,6 +1,7 @@
 // Waiters of three nodes and the leader's waiting room: over forwarding, lost connections and
 // changes of the leader.
 #include "router/cluster_world_test.h"
+#include "router/internal/frames.h"
 #include "router/waiting_world_test.h"
 
 #include <gtest/gtest.h>
@@ -138,6 +139,25 @@ TEST_F(Nodes, WaitersOfAllNodesAreCalledInTheOrderOfTheirComing) {
   push("k");
   EXPECT_EQ(first.turns, Turns{0});
   EXPECT_EQ(third.turns, Turns());
+}
+
+TEST_F(Nodes, AWaiterIsCalledWhileThePushIsOnItsWayToTheDisks) {
+  TestWaiter& waiter = wait(2, "k");
+  std::string frame;
+  begin_commands(
+      frame,
+      {.session = model::SessionId(7), .first_serial = model::Serial(1), .acknowledged = {}});
+  base::Writer(frame).bytes(push_of("k"));
+  const auto forward = [&] {
+    router(1).on_frame(model::NodeId(3), peer::FrameType::forward_request, kShard, frame);
+    run();
+  };
+  nodes_[0].shard.refuse = ErrorCode::disk_full;
+  forward();
+  EXPECT_EQ(waiter.turns, Turns());
+  nodes_[0].shard.refuse.reset();
+  forward();
+  EXPECT_EQ(waiter.turns, Turns{0});
 }
 
 TEST_F(Nodes, WhatIsThereAlreadyIsTheTurnOfWhoComes) {

@@ -23,6 +23,18 @@ namespace ostraka::router::testing {
 
 inline constexpr model::KeyspaceId kWaitKeyspace{1};
 
+[[nodiscard]] inline std::string push_of(std::string_view key, std::uint32_t flags = 0) {
+  std::string items;
+  codec::append_item(items, "x");
+  codec::CommandBuilder command;
+  command.add({.code = codec::OpCode::list_push,
+               .keyspace = kWaitKeyspace,
+               .flags = flags,
+               .key = key,
+               .value = items});
+  return command.take();
+}
+
 class WaitedState final : private kv::ApplyListener {
  public:
   WaitedState() { EXPECT_TRUE(machine_.load().has_value()); }

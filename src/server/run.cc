@@ -355,6 +355,7 @@ ExitCode run(const RunOptions& options) {
   warn_of_few_files(raise_open_files_limit(), log);
   std::unique_ptr<port::FileSystem> files;  // outlives the reactor, whose jobs may still write
   net::Reactor reactor;
+  prepared->redis.turn_began = [&reactor] { return reactor.turn_began(); };
   const std::unique_ptr<port::Network> network = net::make_network(reactor);
   Encryption encryption(reactor, options.settings.tls, log);
   if (!open_encryption(encryption, options.settings, *network)) {

@@ -133,7 +133,7 @@ def is_loaded(node, digest):
 
 
 def check_endless(cluster):
-    """Reads go on, SCRIPT KILL ends it, and nothing of it was done."""
+    """Reads go on, SCRIPT KILL through a follower ends it, and nothing of it was done."""
     answers = []
 
     def run():
@@ -144,12 +144,14 @@ def check_endless(cluster):
             answers.append(str(error))
     endless = threading.Thread(target=run, daemon=True)
     endless.start()
-    leader = connect(cluster.wait_for_leader().redis)
+    leading = cluster.wait_for_leader()
+    leader = connect(leading.redis)
+    follower = connect(next(node for node in cluster.nodes if node is not leading).redis)
 
     def kill():
         assert leader.get("endless") is None
         try:
-            return leader.script_kill()
+            return follower.script_kill()
         except redis.RedisError:
             return False  # it has not begun
     wait_until(kill, 30, "the script is killed")

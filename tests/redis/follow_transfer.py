@@ -17,7 +17,7 @@ import sys
 import threading
 
 import differential
-import old_files
+import sample_dumps
 from harness import Cluster, skip, wait_until
 from resp_client import Connection, encode
 from transfer import FAR, begin, run
@@ -247,22 +247,22 @@ def files_of_older_servers(ours, endpoint):
     for name in ("redis_5_0", "redis_6_2"):
         ours.ask("FLUSHALL")
         run("import", f"{OLD}/{name}.rdb", "--endpoint", endpoint)
-        old_files.assert_filled(ours)
+        sample_dumps.assert_filled(ours)
 
 
 def source_that_takes_no_replica(ours, endpoint):
     many = [b"many:%d" % i for i in range(2500)]  # more than a page of SCAN
     with real_redis() as (server, redis):
-        old_files.fill(redis)
+        sample_dumps.fill(redis)
         redis.ask("MSET", *(word for key in many for word in (key, key)))
         redis.ask("ACL", "SETUSER", "default", "-psync", "-sync")
         words = ("import", f"redis://{server.endpoint}", "--endpoint", endpoint)
         assert "cannot be followed" in run(*words, "--follow", code=1)
         assert ours.ask("DBSIZE").content == 0
         assert "read one by one" in run(*words)
-    assert old_files.plain(ours.ask("MGET", *many)) == many
+    assert sample_dumps.plain(ours.ask("MGET", *many)) == many
     ours.ask("DEL", *many)
-    old_files.assert_filled(ours)
+    sample_dumps.assert_filled(ours)
 
 
 def progress_on_a_terminal(ours, endpoint):

@@ -38,6 +38,7 @@ ostraka_module(
     internal/encode_strings.cc
     internal/errors.cc
     internal/float_text.cc
+    internal/found_keys.cc
     internal/function_dump.cc
     internal/function_store.cc
     internal/geo.cc
@@ -139,6 +140,7 @@ ostraka_module(
     internal/encoders.h
     internal/errors.h
     internal/float_text.h
+    internal/found_keys.h
     internal/function_dump.h
     internal/function_store.h
     internal/geo.h

@@ -149,6 +149,28 @@ TEST(Connection, RequestsInFlightAreBounded) {
   EXPECT_EQ(client->take(), repeated("+OK\r\n", 100));
 }
 
+TEST(Connection, ALongPipelineGetsMoreInFlightWhileItIsAloneAndAnsweredQuickly) {
+  const auto in_flight_after = [](base::Duration quick_answer, int of_others) {
+    Options options;
+    options.connection.in_flight_max = 8;
+    options.connection.in_flight_alone = 12;
+    options.connection.quick_answer = quick_answer;
+    World world(options);
+    const auto client = world.connect();
+    const auto other = world.connect();
+    const std::string set = encode({"SET", "a", "1"});
+    world.router.answer_later = true;
+    client->ask(repeated(set, 200));
+    world.router.hold = true;
+    other->ask(repeated(set, of_others));
+    client->ask(repeated(set, 100));
+    return world.server().statistics().commands_in_flight;
+  };
+  EXPECT_EQ(in_flight_after(base::Duration::seconds(1), 0), 20U);
+  EXPECT_EQ(in_flight_after(base::Duration::seconds(1), 2), 2U + 8U);
+  EXPECT_EQ(in_flight_after(base::Duration(), 0), 8U);
+}
+
 class ManualStream final : public port::Stream {
  public:
   void start(port::StreamHandler& /*handler*/) override {}

@@ -262,6 +262,34 @@ TEST(FloatText, PrintsAsRedisDoes) {
 }
 
 // redis_exporter reads them; dashboards show holes where one is missing.
+TEST(Info, EachKeyOfAReadIsAHitOrAMiss) {
+  World world;
+  const auto client = world.connect();
+  client->command("SET k v");
+  client->command("HSET h a 1 b 2");
+  const auto counts = [&](const std::string& read) {
+    client->command("CONFIG RESETSTAT");
+    client->command(read);
+    const Statistics& all = world.server().statistics();
+    return std::to_string(all.keys_found) + " " + std::to_string(all.keys_missed);
+  };
+  for (const char* read : {"HGETALL none", "LRANGE none 0 -1", "SMEMBERS none", "EXISTS none",
+                           "TTL none", "ZCARD none", "HGET none a", "STRLEN none"}) {
+    EXPECT_EQ(counts(read), "0 1") << read;
+  }
+  for (const char* read : {"HGETALL h", "EXISTS h", "TTL h", "HLEN h", "HGET h a", "STRLEN k"}) {
+    EXPECT_EQ(counts(read), "1 0") << read;
+  }
+  EXPECT_EQ(counts("MGET none k other"), "1 2");
+  EXPECT_EQ(counts("RANDOMKEY"), "0 0");
+  for (const char* queued : {"MULTI", "HGETALL h", "GET none", "GET k"}) {
+    client->command(queued);
+  }
+  client->command("EXEC");
+  EXPECT_EQ(world.server().statistics().keys_found, 2U);
+  EXPECT_EQ(world.server().statistics().keys_missed, 1U);
+}
+
 TEST(Info, HasTheFieldsOfExporters) {
   World world;
   const auto client = world.connect();

@@ -27,6 +27,11 @@ struct ConnectionLimits {
   std::size_t key_bytes_max = 64U << 10;
   // Commands whose reply has not left: beyond, no further request is read.
   std::uint32_t in_flight_max = 1024;
+  // One connection that is nearly alone may come up to so many more, while its answers take less
+  // than `quick_answer`: a long pipeline then does not stand still for each commit. Longer: others
+  // may find so long a queue; it has to stay well below router::RouterOptions::queue_time_max.
+  std::uint32_t in_flight_alone = 3072;
+  base::Duration quick_answer = base::Duration::milliseconds(15);
   // Commands that one connection may bring in one turn before others get theirs.
   std::uint32_t commands_per_turn_max = 128;
   // Beyond, WATCH is refused. Higher: one EXEC may have more keys to compare while others wait.
@@ -85,6 +90,9 @@ struct Options {
   std::shared_ptr<Users> users = std::make_shared<Users>();
   // So many bytes that nobody can guess, for ACL GENPASS. None: it makes no passwords.
   std::function<std::string(std::size_t)> draw_secret = {};
+  // When the executor last stopped waiting: what lies before is no command's own time. None: all
+  // time counts.
+  std::function<base::Instant()> turn_began = {};
   // Beyond, a connection is told so and closed. Higher: more files and memory, 1.4 KB for each
   // silent one.
   std::uint32_t clients_max = 10'000;

@@ -160,6 +160,23 @@ TEST_F(Slow, APipelineCountsItsTimeOnce) {
   EXPECT_LT(microseconds_of(20), 2 * of_one);
 }
 
+TEST(CommandStatistics, TheWayToTheDisksIsNotCounted) {
+  World* running = nullptr;
+  Options options;
+  options.turn_began = [&running] { return running->executor.now() - Duration::microseconds(7); };
+  World world(options);
+  running = &world;
+  const auto client = world.connect();
+  world.router.hold = true;
+  client->command("SET k v");
+  world.router.release();
+  world.settle();
+  client->take();
+  const std::string statistics = client->command("INFO commandstats");
+  EXPECT_NE(statistics.find("cmdstat_set:calls=1,usec=7,"), std::string::npos) << statistics;
+  EXPECT_EQ(client->command("SLOWLOG LEN"), ":1\r\n");
+}
+
 TEST(SlowLog, IsBoundedInEntriesAndBytes) {
   SlowLog log;
   for (int i = 0; i < 10; ++i) {

@@ -24,7 +24,8 @@ struct CommandStatistics {
   std::uint64_t rejected = 0;                   // refused before execution: arity, authentication …
   std::uint64_t failed = 0;                     // answered with an error
   std::unique_ptr<base::Histogram> latency_ns;  // null until the first call
-  // Without the time in which they waited behind other commands: Statistics::counted_until.
+  // Without the time in which they waited: behind other commands (Statistics::counted_until), or
+  // for other nodes and disks (Options::turn_began).
   base::Duration own_time;
 };
 
@@ -32,7 +33,7 @@ struct Statistics {
   std::array<CommandStatistics, kCommandCount> commands;
   std::uint64_t unknown_commands = 0;
   std::uint64_t protocol_errors = 0;
-  std::uint64_t keys_found = 0;  // by reads; of one with several keys the first counts
+  std::uint64_t keys_found = 0;  // by reads: internal/found_keys.h
   std::uint64_t keys_missed = 0;
   std::uint64_t error_replies = 0;  // those within the reply of EXEC included
   // The same by their first word (ERR, WRONGPASS, …). Only this program's texts: bounded.

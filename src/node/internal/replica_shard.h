@@ -50,6 +50,11 @@ class ReplicaShard final : public router::Shard {
     return replica == nullptr ? base::fail(base::ErrorCode::not_leader)
                               : replica->register_session(session);
   }
+  void expect_command() override {
+    if (replica::Replica* replica = store_.find(shard_)) {
+      replica->expect_command();
+    }
+  }
   void read(replica::Read& read) override {
     replica::Replica* replica = store_.find(shard_);
     if (replica == nullptr) {

@@ -56,6 +56,9 @@ base::Status Intake::add_commands(model::SessionId session, model::Serial first_
   if (known != taken_.end() && first_serial > known->second.accepted.next()) {
     return base::fail(base::ErrorCode::sequence_gap, "an earlier command was not proposed");
   }
+  if (expected_.is_on_its_way()) [[unlikely]] {
+    expected_.on_arrival(env_.executor.now());
+  }
   if (is_holding() || has_script(commands)) [[unlikely]] {
     return hold_back(session, first_serial, acknowledged, commands);
   }
@@ -130,6 +133,7 @@ base::Status Intake::raise_cluster_version(model::ClusterVersion version) {
 
 void Intake::end_leadership(base::ErrorCode code) {
   raised_to_ = {};
+  expected_ = {};
   taken_.clear();
   logged_.clear();
   logged_bytes_ = 0;
@@ -152,6 +156,9 @@ void Intake::on_applied(model::LogIndex index) {
     logged_.pop();
   }
   share_.hold(bytes());
+  if (expected_.is_timed_within(index)) [[unlikely]] {
+    expected_.on_applied(env_.executor.now());
+  }
   if (!open_.empty() || is_holding()) {
     flush_later_.post_end_of_turn();
   }
@@ -196,12 +203,21 @@ void Intake::flush_when_due() {
     if (round_ == nullptr) {  // else it has its own turns
       go_on_with_scripts();
     }
-  } else if (hurry_ || open_commands_ >= logged_commands_ ||
-             open_bytes_ >= env_.options.gather_bytes_max) {
+    return;
+  }
+  const bool may_wait = !hurry_ && open_bytes_ < env_.options.gather_bytes_max;
+  if (may_wait && open_commands_ < logged_commands_) {
+    gather_until(base::Instant::never());
+  } else if (const auto end = expected_.wait_until(); may_wait && end.has_value()) {
+    gather_until(*end);
+  } else {
     flush();
-  } else if (!gathering_) {
-    gathering_ = true;
-    gather_over_->arm(env_.executor.now() + env_.options.gather_max);
+  }
+}
+
+void Intake::gather_until(base::Instant end) {
+  if (!std::exchange(gathering_, true)) {
+    gather_over_->arm(std::min(end, env_.executor.now() + env_.options.gather_max));
   }
 }
 
@@ -259,6 +275,9 @@ std::optional<model::LogIndex> Intake::propose(Open& open) {
   if (const auto known = taken_.find(open.header.session); commands && known != taken_.end()) {
     model::Serial& proposed = known->second.proposed;
     proposed = std::max(proposed, open.header.first_serial + (open.header.command_count - 1));
+  }
+  if (expected_.wants_timing() && logged_.empty()) [[unlikely]] {
+    expected_.on_proposed(*index, env_.executor.now());
   }
   ++env_.counters.entries_proposed;
   Logged& logged = logged_.push();

@@ -23,6 +23,7 @@
 #include "port/script.h"
 #include "replica/internal/deferred.h"
 #include "replica/internal/driver.h"
+#include "replica/internal/expected_command.h"
 #include "replica/internal/log_clock.h"
 #include "replica/internal/open_entry.h"
 #include "replica/internal/ring_queue.h"
@@ -73,8 +74,12 @@ class Intake {
   void end_leadership(base::ErrorCode code);
   // Entries up to `index` are applied.
   void on_applied(model::LogIndex index);
+  // As Replica::expect_command().
+  void expect_command() { expected_.expect(env_.executor.now()); }
   // As Replica::kill_script().
   bool kill_script() { return round_ != nullptr && round_->kill(); }
+  // The same for another node, which is answered (codec/script_stop.h).
+  void stop_script(Read& read);
   [[nodiscard]] std::size_t bytes() const { return open_bytes_ + held_bytes_ + logged_bytes_; }
 
  private:
@@ -107,6 +112,7 @@ class Intake {
   [[nodiscard]] bool is_too_large(std::size_t size) const;
   [[nodiscard]] bool has_room(std::size_t size) const;
   void flush_when_due();
+  void gather_until(base::Instant end);
   void stop_gathering();
   void flush();
   // Gives its index, or nothing: it was refused.
@@ -148,6 +154,7 @@ class Intake {
   bool hurry_ = false;         // what is open includes more than commands of clients
   bool gathering_ = false;     // gather_over_ is armed
   std::size_t size_hint_ = 0;  // of the next entry
+  ExpectedCommand expected_;
   std::vector<Refusal> refusals_;
   Deferred flush_later_;
   std::unique_ptr<port::Timer> gather_over_;

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/operation.h"
+#include "codec/result_value.h"
 #include "model/cluster_version.h"
 #include "replica/internal/intake.h"
 
@@ -82,6 +83,12 @@ base::Status Intake::hold_back(model::SessionId session, model::Serial first_ser
   taken.accepted = std::max(taken.accepted, serial.prev());
   flush_later_.post_end_of_turn();
   return {};
+}
+
+void Intake::stop_script(Read& read) {
+  std::string answer;
+  codec::ResultWriter(answer).integer(kill_script() ? 1 : 0);
+  read.complete(base::ByteView(answer));
 }
 
 void Intake::go_on_with_scripts() {

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
+#include "codec/script_stop.h"
 #include "model/shard.h"
 #include "replica/membership_target.h"
 
@@ -270,7 +271,11 @@ void Replica::Impl::read(Read& read) {
   }
   switch (read.kind) {
     case ReadKind::linearizable:
-      reads_.linearizable(read);
+      if (codec::is_script_stop(read.command.view()) && leads()) [[unlikely]] {
+        intake_.stop_script(read);
+      } else {
+        reads_.linearizable(read);
+      }
       return;
     case ReadKind::stale:
       reads_.local(read);

@@ -12,6 +12,7 @@
 #include "router/shard.h"
 
 #include <cstddef>
+#include <span>
 
 namespace ostraka::router {
 
@@ -35,6 +36,11 @@ class Context {
 
   // Sends what waits at the end of this turn.
   virtual void request_flush() = 0;
+  // As Shard::submit_commands(), and those who wait for them hear of it.
+  [[nodiscard]] virtual base::Status submit_commands(model::SessionId session,
+                                                     model::Serial first_serial,
+                                                     model::Serial acknowledged,
+                                                     std::span<const base::ByteView> commands) = 0;
   // Ends a call of a session; the last use of both by the caller.
   virtual void finish(ClientSession& session, Call& call,
                       const base::Result<base::ByteView>& results) = 0;

@@ -93,8 +93,8 @@ void LeaderSide::take_commands(Asker& from, const CommandsHeader& header) {
   context_.counters.served += request_.commands.size();
   base::Status status = check_readable(request_.commands);
   if (status.has_value()) {
-    status = context_.shard.submit_commands(header.session, header.first_serial,
-                                            header.acknowledged, request_.commands);
+    status = context_.submit_commands(header.session, header.first_serial, header.acknowledged,
+                                      request_.commands);
   }
   if (!status.has_value()) {
     refuse(from, header, static_cast<std::uint32_t>(request_.commands.size()), status.error().code);

@@ -7,8 +7,8 @@ namespace {
 
 // What the answers of those in flight may come to.
 constexpr std::size_t kAnswersMax = std::size_t{16} << 20;
-// Answers may become larger at any time: no more than a thousand are under way.
-constexpr std::size_t kAnswerMin = std::size_t{16} << 10;
+// Answers may become larger at any time: no more than two thousand are under way.
+constexpr std::size_t kAnswerMin = std::size_t{8} << 10;
 
 // One value, or a number. What gives many elements, or walks, waits for its turn.
 bool is_small(codec::OpCode code) {

@@ -196,6 +196,7 @@ void WaitPath::call_next(base::Instant now) {
       on_turn(turn.guest.number, turn.key);
     } else {
       others_.tell_turn(turn.guest.node, turn.guest.number, turn.key);
+      context_.shard.expect_command();
     }
   }
 }

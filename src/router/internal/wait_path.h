@@ -39,6 +39,8 @@ class WaitPath {
   void on_request(model::NodeId from, base::ByteView body);
   void on_disconnected(model::NodeId peer) { room_.leave_all(peer); }
   void on_written(const std::vector<std::uint64_t>& awaited);
+  [[nodiscard]] bool has_guests() const { return room_.size() > 0; }
+  void foresee(base::ByteView command) { room_.foresee(command); }
   void on_leadership(bool leads_here);
 
   // Before writes are sent: whoever is called writes. Nearly nothing while nobody waits.

@@ -50,8 +50,8 @@ base::Instant WritePath::turn() {
 }
 
 // Writes that wait for space on the disks wait on purpose, and a removal must get in.
-bool WritePath::is_overloaded() {
-  if (in_flight() < context_.options.queue_calls_min ||
+bool WritePath::is_overloaded(std::size_t uncounted) {
+  if (in_flight() < context_.options.queue_calls_min + uncounted ||
       last_refusal_ == base::ErrorCode::disk_full ||
       planted(base::PlantedBug::router_unbounded_queue_time)) {
     return false;
@@ -206,7 +206,7 @@ bool WritePath::send_batch(base::Instant now) {
 base::Status WritePath::send_to_leader(std::uint64_t first) {
   const model::Serial acknowledged(window_.base() - 1);
   if (target_.here) {
-    return context_.shard.submit_commands(session_, model::Serial(first), acknowledged, views_);
+    return context_.submit_commands(session_, model::Serial(first), acknowledged, views_);
   }
   frame_.clear();
   begin_commands(

@@ -28,8 +28,9 @@ class WritePath {
  public:
   explicit WritePath(Context& context);
 
-  // One more write would wait for too long: it is to be refused.
-  [[nodiscard]] bool is_overloaded();
+  // One more write would wait for too long: it is to be refused. `uncounted`: of those in flight,
+  // by RouterOptions::queue_calls_of_session.
+  [[nodiscard]] bool is_overloaded(std::size_t uncounted);
   void submit(ClientSession& session, Call& call);
   // Completes the session's writes with `cancelled`.
   void abandon(ClientSession& session);

@@ -1,6 +1,7 @@
 #include "gateway/resp/internal/connection.h"
 
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/found_keys.h"
 #include "gateway/resp/internal/logins.h"
 #include "gateway/resp/internal/publishing.h"
 #include "gateway/resp/internal/transaction_plan.h"
@@ -135,10 +136,26 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
   return used;
 }
 
+std::uint32_t Connection::in_flight_allowed() const {
+  const std::uint32_t always = server_.options.connection.in_flight_max;
+  const bool is_alone = server_.statistics.commands_in_flight - pipeline_.size() < always / 4;
+  return is_alone ? always + in_flight_earned_ : always;
+}
+
+// One more for each quick answer of a long pipeline, one fewer for each slow one: so commands that
+// take long never queue up by the thousand.
+void Connection::adjust_in_flight(base::Duration took) {
+  const ConnectionLimits& limits = server_.options.connection;
+  if (took >= limits.quick_answer) {
+    in_flight_earned_ -= in_flight_earned_ > 0 ? 1 : 0;
+  } else if (pipeline_.size() > limits.in_flight_max / 2) {
+    in_flight_earned_ = std::min(in_flight_earned_ + 1, limits.in_flight_alone);
+  }
+}
+
 bool Connection::can_take() const {
   if (phase_ != Phase::open || client_.close_after_reply || running_.job != nullptr ||
-      blocked_ != nullptr || pipeline_.size() >= server_.options.connection.in_flight_max ||
-      share_->waits()) {
+      blocked_ != nullptr || pipeline_.size() >= in_flight_allowed() || share_->waits()) {
     return false;
   }
   const std::size_t output = stream_->pending_bytes() + out_.size();
@@ -456,11 +473,9 @@ void Connection::render(Slot& slot, const base::Result<base::ByteView>& results,
     reply.error("ERR the reply is larger than a client may be sent");
   } else {
     if (slot.read_only) {
+      count_found_keys(slot.command.view(), *results, server_.statistics);
       if (codec::begins_with_nil(*results)) {
-        ++server_.statistics.keys_missed;
         tell_missed(server_.channels, client_.database.number, slot.command.view());
-      } else {
-        ++server_.statistics.keys_found;
       }
     }
     codec::ResultReader reader(*results);
@@ -489,7 +504,11 @@ void Connection::account(CommandId id, base::Instant started, std::string_view r
   }
   const base::Instant now = server_.executor.now();
   const base::Duration took = std::max(now - started, base::Duration());
-  const base::Instant counted = std::exchange(server_.statistics.counted_until, now);
+  adjust_in_flight(took);
+  base::Instant counted = std::exchange(server_.statistics.counted_until, now);
+  if (server_.options.turn_began) {
+    counted = std::max(counted, server_.options.turn_began());
+  }
   statistics.own_time = statistics.own_time + std::min(took, now - counted);
   statistics.latency_ns->record(static_cast<std::uint64_t>(took.as_nanoseconds()));
   if (took >= server_.options.slow_log_from || took >= server_.options.latency_event_from) {

@@ -105,6 +105,8 @@ class Connection final : public port::StreamHandler,
   };
 
   // Input.
+  [[nodiscard]] std::uint32_t in_flight_allowed() const;
+  void adjust_in_flight(base::Duration took);
   [[nodiscard]] bool can_take() const;
   void stop_reading();
   void read_on_next_turn();
@@ -201,8 +203,9 @@ class Connection final : public port::StreamHandler,
   base::ByteView request_;           // that was read last, as it came; valid within on_bytes()
   const Slot* submitted_ = nullptr;  // whose call is being submitted
   Pipeline pipeline_;
-  std::string out_;                // replies not yet given to the stream
-  std::size_t largest_reply_ = 0;  // of the last ones: what each of the next may add
+  std::uint32_t in_flight_earned_ = 0;  // of ConnectionLimits::in_flight_alone
+  std::string out_;                     // replies not yet given to the stream
+  std::size_t largest_reply_ = 0;       // of the last ones: what each of the next may add
   codec::CommandBuilder builder_;
   bool processing_ = false;  // on_bytes is on the stack: it flushes
   bool reading_stopped_ = false;

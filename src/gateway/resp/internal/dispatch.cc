@@ -246,7 +246,7 @@ void Connection::execute(const CommandSpec& spec, Arguments words) {
     discard(spec);
   } else if (handler.in_turn && !pipeline_.empty()) {
     postpone(spec, words);
-  } else if (handler.local != nullptr) {
+  } else if (handler.local != nullptr && handler.job == nullptr) {
     execute_local(spec, handler.local, words);
   } else if (handler.has_joined_steps != nullptr && handler.has_joined_steps(words, false)) {
     execute_plan(spec, encode_at_leader, words);

@@ -31,6 +31,7 @@ inline constexpr std::string_view kNoCollections =
 inline constexpr std::string_view kNoScripts =
     "ERR no scripts until every node runs this release and the cluster version is 3";
 inline constexpr std::string_view kNoScript = "NOSCRIPT No matching script. Please use EVAL.";
+inline constexpr std::string_view kNoScriptRuns = "NOTBUSY No scripts in execution right now.";
 inline constexpr std::string_view kScriptTooLong = "ERR a script is longer than 1048576 bytes";
 inline constexpr std::string_view kWrongShard =
     "CROSSSLOT the keys of this command do not belong to one shard";

@@ -473,8 +473,10 @@ constexpr void add_scripts(Table& table) {
   table.job(CommandId::script_load, make_script_load_job);
   table.local(CommandId::script_debug, answer_script_debug);
   table.local(CommandId::script_help, answer_help);
-  table.local(CommandId::script_kill, answer_script_kill);
-  table.local(CommandId::function_kill, answer_script_kill);
+  for (const CommandId kill : {CommandId::script_kill, CommandId::function_kill}) {
+    table.local(kill, answer_script_kill);
+    table.job(kill, make_script_kill_job);
+  }
   table.encode(CommandId::fcall, encode_script);
   table.encode(CommandId::fcall_ro, encode_script);
   table.job(CommandId::function_delete, make_function_delete_job);

@@ -12,7 +12,7 @@ namespace ostraka::gateway::resp {
 struct Handler {
   EncodeFunction encode = nullptr;  // one call; inside MULTI whenever it is set
   LocalFunction local = nullptr;
-  JobFactory job = nullptr;  // outside MULTI; goes before encode
+  JobFactory job = nullptr;  // outside MULTI; goes before encode and local
   // Whether `encode` is enough this time.
   bool (*needs_no_job)(const ServerContext&, Arguments) = nullptr;
   // Whether nothing may come between the steps that it takes this time, or would take in MULTI: it

@@ -68,6 +68,7 @@ std::unique_ptr<Job> make_scripted_exec_job();
 std::unique_ptr<Job> make_evalsha_job();  // of a script that this node has not seen
 std::unique_ptr<Job> make_script_load_job();
 std::unique_ptr<Job> make_script_exists_job();
+std::unique_ptr<Job> make_script_kill_job();
 std::unique_ptr<Job> make_script_flush_job();
 std::unique_ptr<Job> make_function_delete_job();
 std::unique_ptr<Job> make_function_dump_job();

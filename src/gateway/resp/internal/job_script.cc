@@ -1,7 +1,8 @@
-// SCRIPT LOAD, EXISTS and FLUSH, and EVALSHA of a script that this node has not seen: loaded
+// SCRIPT LOAD, EXISTS, KILL and FLUSH, and EVALSHA of a script that this node has not seen: loaded
 // scripts lie in the home shard, so that every node has them, also after a restart.
 #include "base/sha1.h"
 #include "codec/result_value.h"
+#include "codec/script_stop.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/handlers.h"
 #include "gateway/resp/internal/job.h"
@@ -199,11 +200,42 @@ class ScriptFlushJob final : public Job {
   }
 };
 
+// Also FUNCTION KILL. What the script did is gone with it: nothing of it was in the log.
+class ScriptKillJob final : public Job {
+ public:
+  JobNext start(JobContext& context, Arguments /*words*/) override {
+    const bool is_killed = context.server.info.kill_scripts();
+    if (is_killed || !refusal_of_scripts(context.server).empty()) {
+      return answer(context, is_killed);
+    }
+    context.call.add(codec::script_stop(kScriptKeyspace));
+    return JobNext::call;
+  }
+
+  JobNext resume(JobContext& context, base::ByteView results) override {
+    ResultValue killed;
+    return answer(context, ResultReader(results).take(killed) &&
+                               killed.kind == ValueKind::integer && killed.integer == 1);
+  }
+
+  bool needs_latest() const override { return true; }
+
+ private:
+  static JobNext answer(JobContext& context, bool is_killed) {
+    if (!is_killed) {
+      return answer_error(context, text::kNoScriptRuns);
+    }
+    context.reply.simple("OK");
+    return JobNext::done;
+  }
+};
+
 }  // namespace
 
 std::unique_ptr<Job> make_evalsha_job() { return std::make_unique<EvalshaJob>(); }
 std::unique_ptr<Job> make_script_load_job() { return std::make_unique<ScriptLoadJob>(); }
 std::unique_ptr<Job> make_script_exists_job() { return std::make_unique<ScriptExistsJob>(); }
+std::unique_ptr<Job> make_script_kill_job() { return std::make_unique<ScriptKillJob>(); }
 std::unique_ptr<Job> make_script_flush_job() { return std::make_unique<ScriptFlushJob>(); }
 
 }  // namespace ostraka::gateway::resp

@@ -1,3 +1,4 @@
+#include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/local.h"
 
 namespace ostraka::gateway::resp {
@@ -10,12 +11,12 @@ void answer_script_debug(LocalContext& context, Arguments words, codec::RespWrit
   }
 }
 
-// Also FUNCTION KILL. What the script did is gone with it: nothing of it was in the log.
+// Inside MULTI, where no other node can be asked.
 void answer_script_kill(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
   if (context.server.info.kill_scripts()) {
     reply.simple("OK");
   } else {
-    reply.error("NOTBUSY No scripts in execution right now.");
+    reply.error(text::kNoScriptRuns);
   }
 }
 

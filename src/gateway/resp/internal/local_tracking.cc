@@ -131,7 +131,7 @@ void begin_tracking(LocalContext& context, Wanted& wanted) {
     wanted.client.number = present->number;
     wanted.client.prefixes = std::move(present->prefixes);
   }
-  if (wanted.client.broadcasts && wanted.prefixes.empty() && wanted.client.prefixes.empty()) {
+  if (wanted.client.broadcasts && wanted.prefixes.empty()) {
     wanted.prefixes.emplace_back();
   }
   for (const base::ByteView prefix : wanted.prefixes) {

@@ -75,7 +75,7 @@ class SlotPool {
   void give_back(Slot& slot);
 
  private:
-  std::vector<std::unique_ptr<Slot>> all_;  // bounded by connections times in_flight_max
+  std::vector<std::unique_ptr<Slot>> all_;  // bounded by what connections may have in flight
   std::vector<Slot*> free_;
 };
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What the files in testdata/ hold, and how a Redis is made to write one.
 
-Usage: old_files.py REDIS-SERVER FILE
+Usage: sample_dumps.py REDIS-SERVER FILE
 """
 
 import os
