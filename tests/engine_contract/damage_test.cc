@@ -101,8 +101,9 @@ TEST_F(DamageTest, MetByAMergeEndsNothingButMerging) {
 
 // RocksDB does not open with a table whose end is damaged; what the others hold is needed.
 TEST_F(DamageTest, ATableThatCannotBeOpenedIsToldOf) {
+  write("k", "v");
+  flush();  // its table is the first: which one of a common flush is depends on RocksDB's version
   const auto batch = engine_->new_batch();
-  batch->put(Family::data, "k", "v");
   batch->put(Family::meta, "members", "n1");
   ASSERT_TRUE(engine_->write(*batch).has_value());
   flush();
