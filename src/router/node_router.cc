@@ -301,8 +301,8 @@ void NodeRouter::Impl::on_reply_frame(model::NodeId from, base::ByteView body) {
       }
       continue;
     }
-    if (record.kind == ReplyKind::turn) {
-      waits.on_turn(record.number, record.count);
+    if (is_turn(record.kind)) {
+      waits.on_turn(record.number, record.count, record.kind == ReplyKind::other_type);
       continue;
     }
     if (record.kind == ReplyKind::unknown_shard) {

@@ -49,6 +49,8 @@ class Waiter {
     std::uint64_t number = 0;  // 0: known to nobody
     model::ShardId shard;
     bool waits = false;  // it is not its turn
+    // Why it is its turn: the key had another type when it came, and not elements.
+    bool met_other_type = false;
   } link;
 };
 

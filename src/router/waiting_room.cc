@@ -220,6 +220,7 @@ void WaitingRoom::greet(Guest& guest, std::vector<Turn>& turns) {
     const std::optional<std::uint64_t> elements = elements_of(*queue);
     if (!elements.has_value()) {
       call(guest, *queue, turns);
+      turns.back().is_other_type = true;
     }
     if (elements != 0) {
       return;

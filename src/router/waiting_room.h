@@ -38,6 +38,7 @@ struct GuestId {
 struct Turn {
   GuestId guest;
   std::size_t key = 0;
+  bool is_other_type = false;
 };
 
 class WaitingRoom {

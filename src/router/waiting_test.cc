@@ -160,6 +160,29 @@ TEST_F(Nodes, AWaiterIsCalledWhileThePushIsOnItsWayToTheDisks) {
   EXPECT_EQ(waiter.turns, Turns{0});
 }
 
+TEST_F(Nodes, WhenTheNodeOfWhoWasCalledIsLostTheNextIsCalledThoughNothingElseHappens) {
+  TestWaiter& lost = wait(2, "k");
+  TestWaiter& next = wait(3, "k");
+  push("k");
+  ASSERT_EQ(lost.turns, Turns{0});
+  ASSERT_EQ(next.turns, Turns());
+  cut(2, true);
+  EXPECT_EQ(next.turns, Turns{0});
+}
+
+TEST_F(Nodes, AWaiterHearsWhetherItIsCalledForAKeyOfAnotherType) {
+  state_.set("string");
+  push("list");
+  for (const std::uint32_t node : {1U, 2U}) {
+    const TestWaiter& refused = wait(node, "string");
+    EXPECT_EQ(refused.turns, Turns{0});
+    EXPECT_TRUE(refused.link.met_other_type);
+  }
+  const TestWaiter& served = wait(2, "list");
+  EXPECT_EQ(served.turns, Turns{0});
+  EXPECT_FALSE(served.link.met_other_type);
+}
+
 TEST_F(Nodes, WhatIsThereAlreadyIsTheTurnOfWhoComes) {
   push("k");
   EXPECT_EQ(wait(2, "k").turns, Turns{0});

@@ -146,11 +146,31 @@ def check_consumers(cluster):
     print(f"  {2 * pushed} elements taken once, {KILLS} leaders killed", flush=True)
 
 
+def check_other_type(cluster):
+    """A push that fails calls the waiter all the same, before it is known to: it has to wait on."""
+    port = cluster.wait_for_leader().redis
+    writer = connect(port)
+    writer.rpush("typed", "first")
+    assert writer.blpop(["typed"], 0)  # from now on the leader looks at who comes at once
+    waiter = redis.Connection(host="127.0.0.1", port=port, socket_timeout=30)
+    for words, served in ((["BLPOP", "typed", 0], [b"typed", b"x"]),
+                          (["BLMOVE", "typed", "other", "LEFT", "LEFT", 0], b"x")):
+        waiter.send_command(*words)
+        wait_until(lambda: writer.info("clients")["blocked_clients"] == 1, 30, "it waits")
+        both = writer.pipeline(transaction=False).set("typed", "string").rpush("typed", "fails")
+        assert "WRONGTYPE" in str(both.execute(raise_on_error=False)[1])
+        writer.delete("typed")
+        writer.rpush("typed", "x")
+        assert waiter.read_response() == served
+    waiter.disconnect()
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
         cluster.wait_for_leader()
         wait_until(lambda: all(has_lists(node) for node in cluster.nodes), 30, "lists everywhere")
+        check_other_type(cluster)
         check_group(cluster)
         check_consumers(cluster)
     print("ok")

@@ -63,6 +63,7 @@ constexpr Bits commands_with(std::string_view flag) {
 constexpr Bits kReads = commands_with("readonly");
 constexpr Bits kWrites = commands_with("write");
 constexpr Bits kScripts = commands_with("no_mandatory_keys");
+constexpr Bits kFast = commands_with("fast");
 constexpr Bits kUnauthenticated = commands_with("no_auth");
 constexpr Bits kMovable = commands_with("movablekeys");
 constexpr Bits kBlocking = commands_with("blocking");
@@ -212,6 +213,8 @@ bool has_flag(const CommandSpec& spec, std::string_view flag) { return has_word(
 bool is_read(CommandId id) { return kReads[index_of(id)]; }
 
 bool is_write(CommandId id) { return kWrites[index_of(id)]; }
+
+bool is_cheap(CommandId id) { return kFast[index_of(id)] || id == CommandId::set; }
 
 bool runs_script(CommandId id) { return kScripts[index_of(id)]; }
 

@@ -76,6 +76,7 @@ inline constexpr std::size_t kCommandCount = 0
 // Constant time, for dispatch.
 [[nodiscard]] bool is_read(CommandId id);
 [[nodiscard]] bool is_write(CommandId id);
+[[nodiscard]] bool is_cheap(CommandId id);     // SET, and what Redis calls fast
 [[nodiscard]] bool runs_script(CommandId id);  // EVAL and the like
 // For the log; what a script does is known only when it has run.
 [[nodiscard]] inline bool may_write(CommandId id) { return is_write(id) || runs_script(id); }

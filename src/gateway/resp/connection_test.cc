@@ -150,7 +150,8 @@ TEST(Connection, RequestsInFlightAreBounded) {
 }
 
 TEST(Connection, ALongPipelineGetsMoreInFlightWhileItIsAloneAndAnsweredQuickly) {
-  const auto in_flight_after = [](base::Duration quick_answer, int of_others) {
+  const auto in_flight_after = [](base::Duration quick_answer, int of_others,
+                                  const std::string& then = encode({"GET", "a"})) {
     Options options;
     options.connection.in_flight_max = 8;
     options.connection.in_flight_alone = 12;
@@ -163,12 +164,16 @@ TEST(Connection, ALongPipelineGetsMoreInFlightWhileItIsAloneAndAnsweredQuickly) 
     client->ask(repeated(set, 200));
     world.router.hold = true;
     other->ask(repeated(set, of_others));
-    client->ask(repeated(set, 100));
+    client->ask(repeated(then, 100));
     return world.server().statistics().commands_in_flight;
   };
   EXPECT_EQ(in_flight_after(base::Duration::seconds(1), 0), 20U);
   EXPECT_EQ(in_flight_after(base::Duration::seconds(1), 2), 2U + 8U);
   EXPECT_EQ(in_flight_after(base::Duration(), 0), 8U);
+  for (const std::string& dear :
+       {encode({"SUNION", "a"}), encode({"SET", "a", std::string(2000, 'v')})}) {
+    EXPECT_EQ(in_flight_after(base::Duration::seconds(1), 0, dear), 8U);
+  }
 }
 
 class ManualStream final : public port::Stream {

@@ -27,9 +27,9 @@ struct ConnectionLimits {
   std::size_t key_bytes_max = 64U << 10;
   // Commands whose reply has not left: beyond, no further request is read.
   std::uint32_t in_flight_max = 1024;
-  // One connection that is nearly alone may come up to so many more, while its answers take less
-  // than `quick_answer`: a long pipeline then does not stand still for each commit. Longer: others
-  // may find so long a queue; it has to stay well below router::RouterOptions::queue_time_max.
+  // One connection that is nearly alone may come up to so many more cheap ones, while its answers
+  // take less than `quick_answer`: a long pipeline then does not stand still for each commit.
+  // Longer: others may find so long a queue; it stays below router::RouterOptions::queue_time_max.
   std::uint32_t in_flight_alone = 3072;
   base::Duration quick_answer = base::Duration::milliseconds(15);
   // Commands that one connection may bring in one turn before others get theirs.

@@ -153,6 +153,7 @@ void StateRouter::call_waiters(ShardState& state) {
     }
     for (const router::Turn& turn : state.room().call_next(executor_.now())) {
       if (const auto waiter = waiters_.find(turn.guest.number); waiter != waiters_.end()) {
+        waiter->second->link.met_other_type = turn.is_other_type;
         waiter->second->on_turn(turn.key);
       }
     }

@@ -110,7 +110,7 @@ void encode_reply(std::string& out, const ReplyRecord& record) {
   if (record.kind == ReplyKind::lost || record.kind == ReplyKind::unknown_shard) {
     return;
   }
-  if (record.kind == ReplyKind::turn) {
+  if (is_turn(record.kind)) {
     writer.varint(record.number);
     writer.varint(record.count);
     return;
@@ -135,25 +135,25 @@ base::Result<bool> next_reply(base::Reader& in, ReplyRecord& record) {
   record = ReplyRecord{};
   const std::uint8_t kind = in.u8();
   if (kind < static_cast<std::uint8_t>(ReplyKind::result) ||
-      kind > static_cast<std::uint8_t>(ReplyKind::unknown_shard)) {
+      kind > static_cast<std::uint8_t>(ReplyKind::other_type)) {
     return base::fail(base::ErrorCode::malformed, "forwarded reply of an unknown kind");
   }
   record.kind = static_cast<ReplyKind>(kind);
   if (record.kind == ReplyKind::lost || record.kind == ReplyKind::unknown_shard) {
     return true;
   }
-  if (record.kind != ReplyKind::read_result && record.kind != ReplyKind::turn) {
+  if (record.kind != ReplyKind::read_result && !is_turn(record.kind)) {
     record.session = model::SessionId(in.u64());
   }
   record.number = in.varint();
-  if (record.kind == ReplyKind::refused || record.kind == ReplyKind::turn) {
+  if (record.kind == ReplyKind::refused || is_turn(record.kind)) {
     const std::uint64_t count = in.varint();
     if (count > UINT32_MAX) {
       return base::fail(base::ErrorCode::malformed, "forwarded reply");
     }
     record.count = static_cast<std::uint32_t>(count);
   }
-  if (record.kind == ReplyKind::turn) {
+  if (is_turn(record.kind)) {
     return in.ok() ? base::Result<bool>(true)
                    : base::fail(base::ErrorCode::malformed, "forwarded reply");
   }

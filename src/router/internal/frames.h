@@ -29,7 +29,11 @@ enum class ReplyKind : std::uint8_t {
   lost = 4,           // replies were lost before this one: what is unanswered is to be asked again
   turn = 5,           // of a waiter
   unknown_shard = 6,  // here: who waits is to be told again
+  other_type = 7,     // as turn: the key that the waiter came for has another type
 };
+[[nodiscard]] constexpr bool is_turn(ReplyKind kind) {
+  return kind == ReplyKind::turn || kind == ReplyKind::other_type;
+}
 
 struct CommandsHeader {
   model::SessionId session;

@@ -173,11 +173,12 @@ void LeaderSide::on_refused(model::SessionId session, model::Serial first, std::
   }
 }
 
-void LeaderSide::tell_turn(model::NodeId node, std::uint64_t waiter, std::size_t key) {
-  add_reply(asker(node), {.kind = ReplyKind::turn,
-                          .session = {},
-                          .number = waiter,
-                          .count = static_cast<std::uint32_t>(key)});
+void LeaderSide::tell_turn(const Turn& turn) {
+  add_reply(asker(turn.guest.node),
+            {.kind = turn.is_other_type ? ReplyKind::other_type : ReplyKind::turn,
+             .session = {},
+             .number = turn.guest.number,
+             .count = static_cast<std::uint32_t>(turn.key)});
 }
 
 // Programs of the first cluster version take less than a client may be sent.

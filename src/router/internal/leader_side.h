@@ -11,6 +11,7 @@
 #include "replica/replica.h"
 #include "router/internal/context.h"
 #include "router/internal/frames.h"
+#include "router/waiting_room.h"
 
 #include <cstdint>
 #include <deque>
@@ -41,7 +42,7 @@ class LeaderSide {
   void on_refused(model::SessionId session, model::Serial first, std::uint32_t count,
                   base::ErrorCode code);
   // To a node one of whose waiters is called for a key.
-  void tell_turn(model::NodeId node, std::uint64_t waiter, std::size_t key);
+  void tell_turn(const Turn& turn);
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
   void flush();

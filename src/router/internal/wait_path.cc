@@ -63,7 +63,7 @@ void WaitPath::restart_later() {
   context_.request_flush();
 }
 
-void WaitPath::on_turn(std::uint64_t number, std::size_t key) {
+void WaitPath::on_turn(std::uint64_t number, std::size_t key, bool is_other_type) {
   const auto found = waiting_.find(number);
   if (found == waiting_.end() || key >= found->second->wish.keys.size()) {
     return;  // it has left meanwhile, and the leader is being told
@@ -71,6 +71,7 @@ void WaitPath::on_turn(std::uint64_t number, std::size_t key) {
   Waiter& waiter = *found->second;
   waiting_.erase(found);
   waiter.link.waits = false;
+  waiter.link.met_other_type = is_other_type;
   waiter.on_turn(key);
 }
 
@@ -97,6 +98,13 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
     }
   }
   context_.request_flush();
+}
+
+void WaitPath::on_disconnected(model::NodeId peer) {
+  if (has_guests()) {
+    room_.leave_all(peer);
+    context_.request_flush();  // one of them may have been called: it is the next one's turn
+  }
 }
 
 void WaitPath::on_written(const std::vector<std::uint64_t>& awaited) {
@@ -193,9 +201,9 @@ void WaitPath::call_next(base::Instant now) {
   }
   for (const Turn& turn : room_.call_next(now)) {
     if (turn.guest.node == context_.options.self) {
-      on_turn(turn.guest.number, turn.key);
+      on_turn(turn.guest.number, turn.key, turn.is_other_type);
     } else {
-      others_.tell_turn(turn.guest.node, turn.guest.number, turn.key);
+      others_.tell_turn(turn);
       context_.shard.expect_command();
     }
   }

@@ -33,11 +33,11 @@ class WaitPath {
   // The same, but it takes a while until it can know.
   void restart_later();
   // From the leader: the key of this number.
-  void on_turn(std::uint64_t number, std::size_t key);
+  void on_turn(std::uint64_t number, std::size_t key, bool is_other_type);
 
   // For others, while this node leads.
   void on_request(model::NodeId from, base::ByteView body);
-  void on_disconnected(model::NodeId peer) { room_.leave_all(peer); }
+  void on_disconnected(model::NodeId peer);
   void on_written(const std::vector<std::uint64_t>& awaited);
   [[nodiscard]] bool has_guests() const { return room_.size() > 0; }
   void foresee(base::ByteView command) { room_.foresee(command); }

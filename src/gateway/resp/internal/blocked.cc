@@ -164,21 +164,24 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
   }
 }
 
-// Somebody else was faster, or the key has become one of another type since it was called for.
-bool BlockedCommand::found_nothing(base::ByteView results) const {
+// Somebody else was faster, or the key has become one of another type while it waited. Of a move
+// that may be the destination as well: then it is called again at once, and refused the second
+// time.
+bool BlockedCommand::found_nothing(base::ByteView results) {
   ResultReader reader(results);
   ResultValue value;
   if (!reader.next(value).value_or(false)) {
     return false;
   }
-  const bool changed = value.kind == ValueKind::failure && was_called_ &&
-                       value.integer == static_cast<std::int64_t>(codec::Failure::wrong_type) &&
-                       id_ != CommandId::blmove && id_ != CommandId::brpoplpush;
-  return value.kind == ValueKind::nil || changed;
+  const bool is_other_type = value.kind == ValueKind::failure &&
+                             value.integer == static_cast<std::int64_t>(codec::Failure::wrong_type);
+  const bool is_second = std::exchange(found_other_type_, is_other_type);
+  const bool moves = id_ == CommandId::blmove || id_ == CommandId::brpoplpush;
+  return value.kind == ValueKind::nil ||
+         (is_other_type && !link.met_other_type && !(moves && is_second));
 }
 
 void BlockedCommand::wait_again() {
-  was_called_ = true;
   wish.is_new = false;
   go_on();
 }

@@ -42,7 +42,6 @@ void BlockedCommand::on_looked(base::ByteView results) {
     return;
   }
   has_looked_ = true;
-  was_called_ = true;
   wish.is_new = false;
   const std::vector<base::ByteView> words(words_.begin(), words_.end());
   codec::CommandBuilder unused;

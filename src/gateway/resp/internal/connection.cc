@@ -142,8 +142,16 @@ std::uint32_t Connection::in_flight_allowed() const {
   return is_alone ? always + in_flight_earned_ : always;
 }
 
-// One more for each quick answer of a long pipeline, one fewer for each slow one: so commands that
-// take long never queue up by the thousand.
+// What cheap commands have earned is not for others: thousands of scripts would wait beyond their
+// deadline, and large values be refused for their bytes.
+void Connection::forfeit_in_flight_unless_cheap(CommandId id) {
+  constexpr std::size_t kCheapBytes = 1024;
+  if (!is_cheap(id) || request_.size() > kCheapBytes) {
+    in_flight_earned_ = 0;
+  }
+}
+
+// One more for each quick answer of a long pipeline, one fewer for each slow one.
 void Connection::adjust_in_flight(base::Duration took) {
   const ConnectionLimits& limits = server_.options.connection;
   if (took >= limits.quick_answer) {

@@ -106,6 +106,7 @@ class Connection final : public port::StreamHandler,
 
   // Input.
   [[nodiscard]] std::uint32_t in_flight_allowed() const;
+  void forfeit_in_flight_unless_cheap(CommandId id);
   void adjust_in_flight(base::Duration took);
   [[nodiscard]] bool can_take() const;
   void stop_reading();

@@ -87,6 +87,9 @@ void Connection::dispatch(Arguments words) {
     return;
   }
   client_.last_command = spec->id;
+  if (in_flight_earned_ > 0) {
+    forfeit_in_flight_unless_cheap(spec->id);
+  }
   if (client_.transaction.active && !is_immediate(spec->id)) {
     queue(*spec, words);
   } else if (client_.tracking == nullptr) [[likely]] {
