@@ -442,14 +442,15 @@ base::Status Node::Impl::open_cluster_addresses() {
     redis.tracking = &parts.tracking;
     ClusterAddress& opened = parts.cluster_addresses.emplace_back();
     opened.view =
-        std::make_unique<SlotView>(SlotView::Parts{.router = *parts.router(),
+        std::make_unique<SlotView>(SlotView::Parts{.router = parts.distribution->router(),
                                                    .reports = parts.distribution->reports(),
                                                    .self = context_.identity.node,
                                                    .keyspace = keyspace,
                                                    .address = reached_at(listens)});
     redis.cluster = opened.view.get();
     opened.server = std::make_unique<gateway::resp::Server>(
-        environment.executor, environment.network, *parts.router(), std::move(redis), reporting_);
+        environment.executor, environment.network, parts.distribution->router(), std::move(redis),
+        reporting_);
     OSTRAKA_TRY(opened.server->start(listens));
     reached[keyspace] = reached_at(listens);
   }
@@ -479,8 +480,9 @@ base::Status Node::Impl::open_front_ends() {
   redis.seed = context_.prng.next();
   redis.channels = &parts.channels;
   redis.tracking = &parts.tracking;
-  parts.redis = std::make_unique<gateway::resp::Server>(
-      environment.executor, environment.network, *parts.router(), std::move(redis), reporting_);
+  parts.redis = std::make_unique<gateway::resp::Server>(environment.executor, environment.network,
+                                                        parts.distribution->router(),
+                                                        std::move(redis), reporting_);
   OSTRAKA_TRY(listen_for_clients(*parts.redis, options.redis_listen, options.redis_tls_listen,
                                  context_.redis_tls));
   OSTRAKA_TRY(open_cluster_addresses());
