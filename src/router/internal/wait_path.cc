@@ -86,7 +86,7 @@ void WaitPath::on_request(model::NodeId from, base::ByteView body) {
     switch (record.kind) {
       case WaitKind::enter:
         record.wish.since = now - record.waited;
-        room_.enter(guest, std::move(record.wish));
+        room_.enter(guest, record.wish);
         record.wish = Wish();
         break;
       case WaitKind::leave:

@@ -104,12 +104,12 @@ void give_key_events(ServerContext& server, base::ByteView value) {
 
 // How Redis packs collections in its memory. Programs that tune it at their start would stop at a
 // refusal, so the numbers are kept and told again; nothing depends on them.
-template <std::int64_t Packing::* Field>
+template <std::int64_t Packing::* field>
 constexpr Setting packing(std::string_view name) {
-  return {name, [](const ServerContext& s) { return fmt::format("{}", s.options.packing.*Field); },
+  return {name, [](const ServerContext& s) { return fmt::format("{}", s.options.packing.*field); },
           [](Options& options, std::int64_t value) {
-            options.packing.*Field = value;
-            return value >= 0 || Field == &Packing::list_size;
+            options.packing.*field = value;
+            return value >= 0 || field == &Packing::list_size;
           }};
 }
 
