@@ -23,6 +23,7 @@ using port::Family;
 
 std::vector<port::FamilyRange> everything() {
   std::vector<port::FamilyRange> ranges;
+  ranges.reserve(kFamilies.size());
   for (const Family family : kFamilies) {
     ranges.push_back({.family = family, .lower = {}, .upper = {}});
   }
