@@ -118,6 +118,10 @@ TEST_F(Blocking, MistakesAreNamedAsRedisNamesThem) {
   EXPECT_EQ(client_->command("BZPOPMAX s 0"), wrong);
   client_->command("RPUSH l x");
   EXPECT_EQ(client_->command("BLMOVE l s LEFT LEFT 0"), wrong);
+  world_.router.hold = true;  // until its time is over
+  EXPECT_EQ(client_->command("BLMOVE l s LEFT LEFT 0.001"), "");
+  world_.router.release();
+  EXPECT_EQ(later(*client_), wrong);
   EXPECT_EQ(client_->command("LLEN l"), ":1\r\n");
 }
 

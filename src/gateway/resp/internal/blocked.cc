@@ -123,6 +123,9 @@ void BlockedCommand::take(Arguments words) {
   Plan plan(builder);
   const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), words, plan);
   OSTRAKA_ASSERT(encoded, "the command was encoded before");
+  if (moves(id_)) {  // a refusal does not say which of the two keys has another type
+    builder.add({.code = OpCode::type_of, .keyspace = wish.keyspace, .key = wish.keys.front()});
+  }
   render_ = plan.render();
   began_ = all_.server_.executor.now();
   submit(builder, State::taking);
@@ -164,21 +167,21 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
   }
 }
 
-// Somebody else was faster, or the key has become one of another type while it waited. Of a move
-// that may be the destination as well: then it is called again at once, and refused the second
-// time.
-bool BlockedCommand::found_nothing(base::ByteView results) {
+// Somebody else was faster, or the key has become one of another type while it waited.
+bool BlockedCommand::found_nothing(base::ByteView results) const {
   ResultReader reader(results);
   ResultValue value;
-  if (!reader.next(value).value_or(false)) {
+  if (!reader.take(value)) {
     return false;
   }
-  const bool is_other_type = value.kind == ValueKind::failure &&
-                             value.integer == static_cast<std::int64_t>(codec::Failure::wrong_type);
-  const bool is_second = std::exchange(found_other_type_, is_other_type);
-  const bool moves = id_ == CommandId::blmove || id_ == CommandId::brpoplpush;
-  return value.kind == ValueKind::nil ||
-         (is_other_type && !link.met_other_type && !(moves && is_second));
+  if (value.kind != ValueKind::failure || link.met_other_type ||
+      value.integer != static_cast<std::int64_t>(codec::Failure::wrong_type)) {
+    return value.kind == ValueKind::nil;
+  }
+  ResultValue source;
+  const bool is_of_destination = moves(id_) && reader.take(source) &&
+                                 source.integer == static_cast<std::int64_t>(codec::DataType::list);
+  return !is_of_destination;
 }
 
 void BlockedCommand::wait_again() {

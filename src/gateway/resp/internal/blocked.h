@@ -101,7 +101,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   void arm();
   void end();
   void give_up();
-  [[nodiscard]] bool found_nothing(base::ByteView results);
+  [[nodiscard]] bool found_nothing(base::ByteView results) const;
   // Why a consumer of a group that has waited can't go on; empty: it can.
   [[nodiscard]] std::string_view lost_group(base::ByteView results) const;
 
@@ -115,7 +115,6 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   std::vector<std::string> words_;
   std::size_t held_bytes_ = 0;
   State state_ = State::idle;
-  bool found_other_type_ = false;  // when it last took
   bool has_looked_ = false;
   std::optional<Unblock> over_;  // it is not to wait any more
   base::Instant ends_at_ = base::Instant::never();

@@ -24,4 +24,8 @@ namespace ostraka::gateway::resp {
 [[nodiscard]] std::vector<base::ByteView> words_for_key(CommandId id, Arguments words,
                                                         std::size_t key);
 
+[[nodiscard]] inline bool moves(CommandId id) {
+  return id == CommandId::blmove || id == CommandId::brpoplpush;
+}
+
 }  // namespace ostraka::gateway::resp

@@ -14,8 +14,6 @@ namespace {
 
 bool counts_keys(CommandId id) { return id == CommandId::blmpop || id == CommandId::bzmpop; }
 
-bool moves(CommandId id) { return id == CommandId::blmove || id == CommandId::brpoplpush; }
-
 struct Twin {
   CommandId command;
   EncodeFunction encode;
