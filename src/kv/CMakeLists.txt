@@ -43,6 +43,7 @@ ostraka_module(
     internal/split.cc
     internal/state_hash.cc
     internal/transfer_operations.cc
+    internal/unwritten_replies.cc
     internal/trial_layer.cc
     internal/value_dump.cc
     internal/lifetime.cc
@@ -98,6 +99,7 @@ ostraka_module(
     internal/ranks.h
     internal/record_cache.h
     internal/row_cache.h
+    internal/unwritten_replies.h
     internal/row_page.h
     internal/row_walk.h
     internal/register_operations.h

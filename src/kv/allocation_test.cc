@@ -149,10 +149,9 @@ TEST(Allocation, AnEntryOfBlindWritesReadsNothingAndHardlyAllocates) {
   const std::size_t allocations = base::testing::g_allocations - before;
   EXPECT_EQ(listener.results, kMeasured * kCommands);
   EXPECT_EQ(engine.gets, 0U);
-  // The writes, and one record of replies for each entry; an applied record for each batch, and now
-  // and then a range of old replies.
-  EXPECT_NEAR(static_cast<double>(engine.operations), kMeasured * (kCommands + 1.2),
-              kMeasured * 0.2);
+  // The writes; for each batch an applied record and the replies that are not acknowledged yet.
+  EXPECT_NEAR(static_cast<double>(engine.operations), kMeasured * (kCommands + 0.1),
+              kMeasured * 0.1);
   // One for each batch on its way, besides.
   EXPECT_LE(allocations, kMeasured / 12);
   RecordProperty("allocations", static_cast<int>(allocations));

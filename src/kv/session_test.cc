@@ -18,6 +18,16 @@ std::string increment() {
   return command({operation});
 }
 
+std::size_t records_in(World& world) {
+  std::size_t records = 0;
+  const auto it =
+      world.engine().iterate({.family = port::Family::session, .lower = {}, .upper = {}});
+  for (it->seek_first(); it->valid(); it->next()) {
+    ++records;
+  }
+  return records;
+}
+
 class Session : public ::testing::Test {
  protected:
   static SessionLimits limits() {
@@ -162,14 +172,30 @@ TEST_F(Session, KeepsFewRecordsInTheEngine) {
   for (std::uint64_t serial = 1; serial <= 1000; ++serial) {
     replica.run_in(5, serial, {increment()}, serial - 1);
   }
-  std::size_t records = 0;
-  const auto it =
-      world.engine().iterate({.family = port::Family::session, .lower = {}, .upper = {}});
-  for (it->seek_first(); it->valid(); it->next()) {
-    ++records;
-  }
-  EXPECT_LE(records, 70U);
+  EXPECT_LE(records_in(world), 70U);
   EXPECT_EQ(replica.run_in(5, 1000, {increment()}), Texts{"1000"});
+}
+
+TEST(SessionBehindTheEngine, WhatIsAcknowledgedMeanwhileNeverGetsThere) {
+  World world;
+  Replica replica(world, model::ShardId(1), {}, {});
+  replica.register_session(5);
+  for (std::uint64_t serial = 1; serial <= 200; ++serial) {
+    replica.run_in(5, serial, {increment()}, serial - std::min<std::uint64_t>(serial, 3));
+    if (serial == 10) {
+      static_cast<void>(replica.hash());  // three records get there, and have to go again
+    }
+  }
+  EXPECT_LT(replica.machine().waiting_bytes(), 1000U);
+  const std::uint64_t hash = replica.hash();
+  EXPECT_EQ(records_in(world), 1U + 3U);  // that of the registration, too
+  world.checkpoint();
+  replica.stop();
+  world.crash();
+  replica.restart();
+  EXPECT_EQ(replica.hash(), hash);
+  EXPECT_EQ(replica.run_in(5, 197, {increment(), increment()}),
+            (Texts{"error unknown_outcome", "198"}));
 }
 
 // The planted bug: a restart forgets what was applied, and a retry is applied twice.

@@ -150,6 +150,9 @@ base::Status StateMachine::read(base::ByteView encoded_command, std::string& res
   if (!status.has_value()) {
     results.resize(size);
   }
+  if (impl_->state.rests) [[unlikely]] {
+    impl_->state.elements.cache().clear();
+  }
   return status;
 }
 
@@ -244,7 +247,12 @@ base::WallTime StateMachine::idle_until() const {
   return base::WallTime::from_milliseconds(std::max<std::int64_t>(first, 0));
 }
 
-void StateMachine::release_memory() { impl_->state.release_memory(); }
+void StateMachine::release_memory() {
+  impl_->state.release_memory();
+  impl_->state.rests = true;
+}
+
+void StateMachine::use_memory() { impl_->state.rests = false; }
 
 std::size_t StateMachine::waiting_bytes() const { return impl_->state.waiting_bytes(); }
 

@@ -226,8 +226,10 @@ class StateMachine {
   // No key and no session ends before this log time. For the leader, who looks for expired keys:
   // before its first expired_command() nothing is known.
   [[nodiscard]] base::WallTime idle_until() const;
-  // Gives back what can be had again from the engine, to which everything goes first.
+  // Gives back what can be had again from the engine, to which everything goes first. Until
+  // use_memory() reads leave nothing behind: nobody would come by to share it.
   void release_memory();
+  void use_memory();
   // Applied, and not handed to the engine yet.
   [[nodiscard]] std::size_t waiting_bytes() const;
   // Called now and then: gives back what other shards need for their records

@@ -41,7 +41,9 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
             .deadline_ms = stored.header.deadline_ms,
             .version = stored.header.version.high,
             .type = stored.header.type};
-  state_.cache.put(key_, hash_, record);
+  if (!state_.rests) {
+    state_.cache.put(key_, hash_, record);
+  }
   return true;
 }
 

@@ -155,6 +155,7 @@ void Sessions::end(std::map<model::SessionId, SessionHead>::iterator session) {
   session_key(key_, state_.shard, id, 0);
   session_key(upper_, state_.shard, id, std::numeric_limits<std::uint64_t>::max());
   state_.batch->remove_range(port::Family::session, key_, upper_);
+  state_.replies.drop(id);
   heads_.erase(session);
 }
 
@@ -188,18 +189,14 @@ void Sessions::close_record(model::SessionId id, SessionHead& head, std::uint64_
   std::memcpy(arena.data() + record_offset_, key_.data(), key_.size());
   const base::ByteView record = base::ByteView(arena).substr(record_offset_);
   if (record_replies_ == 0) {
-    put(id, 0, record);
+    session_key(key_, state_.shard, id, 0);
+    state_.batch->put(port::Family::session, key_, record);
     return;
   }
   const std::uint64_t first = head.last - record_replies_ + 1;
-  put(id, first, record);
+  state_.replies.add(id, first, record, head.floor);
   head.records.push_back(first);
   forget(id, head);
-}
-
-void Sessions::put(model::SessionId id, std::uint64_t serial, base::ByteView record) {
-  session_key(key_, state_.shard, id, serial);
-  state_.batch->put(port::Family::session, key_, record);
 }
 
 // Deletes records all of whose replies are forgotten.
@@ -211,10 +208,7 @@ void Sessions::forget(model::SessionId id, SessionHead& head) {
       std::prev(std::ranges::upper_bound(head.records, head.floor + 1), 1) - head.records.begin();
   const std::uint64_t first = head.records.front();
   head.records.erase(head.records.begin(), head.records.begin() + keep_from);
-  const std::uint64_t keep = head.records.front();
-  session_key(key_, state_.shard, id, first);
-  session_key(upper_, state_.shard, id, keep);
-  state_.batch->remove_range(port::Family::session, key_, upper_);
+  state_.replies.remove(id, first, head.records.front());
 }
 
 base::Status Sessions::get(model::SessionId id, std::uint64_t first, std::string& record) {

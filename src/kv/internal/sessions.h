@@ -27,8 +27,8 @@ struct SessionHead {
   std::uint64_t last = 0;      // serial of the last command applied
   std::uint64_t floor = 0;     // replies up to here are forgotten
   std::int64_t active_ms = 0;  // log time of the session's last entry
-  // First serials of the reply records in the engine, rising. The last one stays: it holds the
-  // numbers above.
+  // First serials of the reply records, rising. The last one stays: it holds the numbers above.
+  // One whose replies are all forgotten may never have reached the engine (unwritten_replies.h).
   std::deque<std::uint64_t> records;
 };
 
@@ -76,7 +76,6 @@ class Sessions {
  private:
   [[nodiscard]] base::Status load_record(base::ByteView key, base::ByteView value);
   void end(std::map<model::SessionId, SessionHead>::iterator session);
-  void put(model::SessionId id, std::uint64_t serial, base::ByteView record);
   // A reply record by its first serial.
   [[nodiscard]] base::Status get(model::SessionId id, std::uint64_t first, std::string& record);
   void forget(model::SessionId id, SessionHead& head);

@@ -53,6 +53,7 @@ base::Status ShardState::load() {
   pending.clear();
   elements.clear();
   orphans.reset();
+  replies.clear();
   cache.clear();
   epoch_ = engine.epoch();
   batch = engine.new_batch();  // the old ones may be of an earlier epoch of the engine
@@ -255,7 +256,7 @@ bool ShardState::is_write_due() {
 base::Status ShardState::write() {
   OSTRAKA_TRY(check_epoch());
   OSTRAKA_TRY(settle());
-  if (stored_index == applied.index && batch->empty()) {
+  if (stored_index == applied.index && batch->empty() && replies.empty()) {
     return {};
   }
   emit_pending();
@@ -305,6 +306,7 @@ void ShardState::release_memory() {
   }
   pending = {};
   leaving = {};
+  replies.clear();
   clear_caches();
   batch = engine.new_batch();
   leaving_batch_ = engine.new_batch();
@@ -331,6 +333,7 @@ void ShardState::emit_pending() {
   }
   emit_index_changes();
   elements.emit(*batch);
+  replies.emit(*batch);
   if (emitted_ != applied.index) {
     emit_applied();
   }

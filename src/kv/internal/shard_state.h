@@ -14,6 +14,7 @@
 #include "kv/internal/meta_record.h"
 #include "kv/internal/pending.h"
 #include "kv/internal/record_cache.h"
+#include "kv/internal/unwritten_replies.h"
 #include "kv/state_machine.h"
 #include "port/engine.h"
 #include "versioned/key.h"
@@ -61,7 +62,7 @@ class ShardState {
   }
   // Not handed over yet.
   [[nodiscard]] std::size_t waiting_bytes() const {
-    return pending.bytes() + elements.bytes() + batch->bytes();
+    return pending.bytes() + elements.bytes() + replies.bytes() + batch->bytes();
   }
   // Whether that is more than the shard may let wait, by its own bound or by that of the node.
   [[nodiscard]] bool is_write_due();
@@ -136,6 +137,8 @@ class ShardState {
   Pending below_trial;  // what is leaving while a trial has its turn (trial_layer.h); else empty
   Elements elements;
   Orphans orphans;
+  UnwrittenReplies replies{shard};
+  bool rests = false;  // keeps nothing of what is read
   // What it says of a key holds when neither `pending` nor `leaving` has the key.
   RecordCache cache;
   AwaitedKeys awaited{keyspaces};
