@@ -57,7 +57,7 @@ class ServerCommand final : public Command {
     app->add_option("--scrub-mb", flags_.scrub_mb,
                     "MiB of stored data read in a second to find damage; 0 = none (4)");
     app->add_option("--copy-mb", flags_.copy_mb,
-                    "MiB sent in a second to new copies of shards; 0 = no bound (32)");
+                    "MiB a second read for, and sent to, new copies of shards; 0 = no bound (32)");
     app->add_option("--raise-version-after", flags_.raise_version_after,
                     "Minutes from when every node knows a new cluster version until it is in force "
                     "and the release before cannot come back, or never (60)");

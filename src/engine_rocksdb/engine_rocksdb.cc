@@ -198,6 +198,13 @@ std::shared_ptr<Database> RocksEngine::current() {
 base::Result<std::vector<port::TableFile>> RocksEngine::export_ranges(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
     const std::string& folder) {
+  port::Pace at_once(0);
+  return export_at_pace(snapshot, ranges, folder, at_once);
+}
+
+base::Result<std::vector<port::TableFile>> RocksEngine::export_at_pace(
+    const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
+    const std::string& folder, port::Pace& pace) {
   // The snapshot's own database, whichever is current: if it is closed by now, so is the snapshot.
   const auto* native = dynamic_cast<const Snapshot*>(&snapshot);
   if (native == nullptr) {
@@ -207,8 +214,9 @@ base::Result<std::vector<port::TableFile>> RocksEngine::export_ranges(
   if (!use) {
     return ended();
   }
-  return export_tables(*native->database(), *native->native(), ranges, folder,
-                       options_.table_bytes_max);
+  return export_tables(
+      *native->database(), *native->native(), ranges,
+      {.folder = folder, .table_bytes_max = options_.table_bytes_max, .pace = pace});
 }
 
 base::Status RocksEngine::ingest_replacing(const std::vector<port::FamilyRange>& ranges,

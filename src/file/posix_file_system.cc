@@ -14,12 +14,14 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 namespace ostraka::file {
@@ -188,6 +190,11 @@ class PosixFile final : public port::File {
   }
 
   Status preallocate(std::uint64_t bytes) override {
+    port::Pace at_once(0);
+    return preallocate_at_pace(bytes, at_once);
+  }
+
+  Status preallocate_at_pace(std::uint64_t bytes, port::Pace& pace) override {
     OSTRAKA_ASSIGN(const std::uint64_t old_size, size());
     if (bytes <= old_size) {
       return truncate(bytes);
@@ -206,6 +213,8 @@ class PosixFile final : public port::File {
           base::ByteView(zeroes).substr(0, std::min<std::uint64_t>(zeroes.size(), bytes - at));
       OSTRAKA_TRY(write_durably_at(at, {&piece, 1}));
       at += piece.size();
+      std::this_thread::sleep_for(
+          std::chrono::nanoseconds(pace.book(piece.size()).as_nanoseconds()));
     }
     return {};
   }

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "port/pace.h"
 
 #include <cstdint>
 #include <functional>
@@ -164,6 +165,12 @@ class Engine {
   [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_ranges(
       const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
       const std::string& folder) = 0;
+  // Blocking. The same, no faster than `pace` allows for the keys and values that it reads.
+  [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_at_pace(
+      const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
+      const std::string& folder, Pace& /*pace*/) {
+    return export_ranges(snapshot, ranges, folder);
+  }
   // Blocking. Atomically and durably: everything in `ranges` is replaced by the tables (which lie
   // inside the ranges) and by `extra` (the meta record). The files are consumed. Memory written
   // before is flushed first, so that order is kept.

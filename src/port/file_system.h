@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/strong_id.h"
+#include "port/pace.h"
 
 #include <cstdint>
 #include <cstdlib>
@@ -65,6 +66,9 @@ class File {
   // Makes the file this long with real zeroed blocks (so that later writes inside need no
   // metadata). Errors: disk_full.
   [[nodiscard]] virtual base::Status preallocate(std::uint64_t bytes) = 0;
+  [[nodiscard]] virtual base::Status preallocate_at_pace(std::uint64_t bytes, Pace& /*pace*/) {
+    return preallocate(bytes);
+  }
   [[nodiscard]] virtual base::Status truncate(std::uint64_t bytes) = 0;
   [[nodiscard]] virtual base::Result<std::uint64_t> size() = 0;
 };

@@ -13,9 +13,10 @@ namespace {
 TEST(Lanes, ACheckpointWaitsForNoSnapshot) {
   const node::Options node;
   const engine_rocksdb::Options engine;
-  const std::set<unsigned> lanes = {node.store.blocking_lane, node.store.scrub_lane, engine.lane,
-                                    engine.write_lane, node.wal.first_lane};
-  EXPECT_EQ(lanes.size(), 5U);
+  const std::set<unsigned> lanes = {
+      node.store.blocking_lane, node.store.scrub_lane, engine.lane,
+      engine.write_lane,        node.wal.first_lane,   node.store.copy_lane};
+  EXPECT_EQ(lanes.size(), 6U);
 }
 
 }  // namespace

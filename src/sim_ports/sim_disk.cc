@@ -326,6 +326,11 @@ class SimFile final : public port::File {
     return {};
   }
 
+  Status preallocate_at_pace(std::uint64_t bytes, port::Pace& pace) override {
+    disk_.paced_bytes_ += pace.hurries() ? 0 : bytes;
+    return preallocate(bytes);
+  }
+
   Status truncate(std::uint64_t bytes) override {
     OSTRAKA_TRY(alive());
     OSTRAKA_TRY(writable());

@@ -69,6 +69,8 @@ class SimDisk {
 
   // Changes asked of the disk so far (writes, syncs, creations, renames, removals, folder syncs).
   [[nodiscard]] std::uint64_t events() const { return events_; }
+  // Preallocated so far with a bound on how fast. That takes no time here.
+  [[nodiscard]] std::uint64_t paced_bytes() const { return paced_bytes_; }
   // Event number `event` (counted as events() does; 1 = the first ever) and everything after it
   // fails without effect, until the next crash call.
   void crash_at_event(std::uint64_t event) { crash_at_ = event; }
@@ -122,6 +124,7 @@ class SimDisk {
   Tree durable_;
   std::vector<NameChange> unsynced_names_;
   std::uint64_t events_ = 0;
+  std::uint64_t paced_bytes_ = 0;
   std::optional<std::uint64_t> crash_at_;
   bool dead_ = false;
   bool locked_ = false;

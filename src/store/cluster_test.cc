@@ -224,6 +224,22 @@ TEST(StoreCluster, TheHistoryIsBounded) {
 }
 
 // Waiting for the next look, a load of large values would fill the engine's memory meanwhile.
+TEST(StoreCluster, MembersMakeTheirCheckpointsAtDifferentTimes) {
+  Cluster cluster{ClusterOptions()};
+  ASSERT_TRUE(cluster.elect());
+  std::uint64_t before = 0;
+  for (int second = 0; second < 130; ++second) {
+    ASSERT_TRUE(cluster.put("k", "v"));
+    cluster.run(base::Duration::seconds(1));
+    std::uint64_t all = 0;
+    for (std::uint32_t node = 1; node <= 3; ++node) {
+      all += cluster.machine(model::NodeId(node)).process->store->status().checkpoints;
+    }
+    EXPECT_LE(all, std::exchange(before, all) + 1) << second;
+  }
+  EXPECT_GE(before, 6U);
+}
+
 TEST(StoreCluster, ACheckpointThatIsDueFollowsTheLastOneAtOnce) {
   ClusterOptions options = small_log();
   options.nodes = 1;

@@ -101,13 +101,15 @@ struct Options {
   std::uint32_t snapshot_window = 8;         // chunks sent and not acknowledged
   std::uint32_t snapshots_outgoing_max = 2;  // at a time, all shards
   std::uint32_t snapshots_incoming_max = 2;
-  // Of all that is sent to new copies of pieces, which no quorum waits for; 0 = no bound. Higher: a
-  // lost node is made good sooner, and clients share more of disk and network with it.
+  // Of all that is exported, and again of all that is sent, for new copies of pieces, which no
+  // quorum waits for; 0 = no bound. Higher: a lost node is made good sooner, and clients share more
+  // of disk and network with it.
   std::uint64_t copy_bytes_per_second = 32U << 20;
   // Without an answer of the receiver, and once more for each 128 MiB. Shorter than a pause of a
   // slow disk: the snapshot begins anew each time.
   base::Duration snapshot_timeout = base::Duration::seconds(10);
   unsigned blocking_lane = 4;  // of Executor::run_blocking, for snapshot files; not the engine's
+  unsigned copy_lane = 5;      // for exports at that rate, one after the other
 
   // All stored data is read and checked once a while, slowly, while little is written; 0 = never.
   // Faster or more often: damage is found before more of the copies have some, and clients share

@@ -48,6 +48,22 @@ TEST(WalSpace, CompactedSegmentsAreRecycled) {
   EXPECT_EQ(text(world.start()), "ok");
 }
 
+TEST(WalSpace, ASpareTakesItsTimeUnlessTheSegmentBeforeItFillsFast) {
+  const auto paced_with = [](std::uint64_t parts_of_a_segment) {
+    World world;
+    EXPECT_EQ(text(world.start()), "ok");
+    world.use(kBusy);
+    const std::uint64_t bytes = world.options().segment_bytes / parts_of_a_segment;
+    for (std::uint64_t index = 1; index <= 4 * parts_of_a_segment; ++index) {
+      world.append(kBusy, World::entries(index, {std::string(bytes, 'x')}));
+      world.run(base::Duration::milliseconds(5));
+    }
+    return world.disk().paced_bytes();
+  };
+  EXPECT_GT(paced_with(32), 0U);
+  EXPECT_EQ(paced_with(2), 0U);
+}
+
 // A checkpoint frees several segments at once.
 TEST(WalSpace, WhatComesBackTogetherIsKeptWhileTheLoadLasts) {
   World world;

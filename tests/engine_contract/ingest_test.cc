@@ -86,6 +86,22 @@ TEST_P(EngineIngest, ExportSeesTheSnapshot) {
   EXPECT_EQ(rig_->contents(), expected);
 }
 
+TEST_P(EngineIngest, AnExportAtAPaceBooksWhatItReads) {
+  const auto batch = rig_->engine().new_batch();
+  for (int i = 0; i < 4; ++i) {
+    batch->put(Family::data, "a" + std::to_string(i), std::string(40'000, 'v'));
+  }
+  ASSERT_TRUE(rig_->engine().write(*batch).has_value());
+  const Model then = rig_->contents();
+  port::Pace pace(std::uint64_t{64} << 20);
+  const auto tables = rig_->engine().export_at_pace(*rig_->engine().snapshot(), ranges_of("a"),
+                                                    "snapshots/slow", pace);
+  ASSERT_TRUE(tables.has_value());
+  EXPECT_GE(pace.booked_bytes(), GetParam() == EngineKind::memory ? 0U : 160'000U);
+  ASSERT_TRUE(ingest("a", *tables, "1").has_value());
+  EXPECT_EQ(rig_->contents(), then);
+}
+
 TEST_P(EngineIngest, ReplacesOneShardDurablyAndLeavesTheOther) {
   const Model then = rig_->contents();
   const auto tables = exported("a");

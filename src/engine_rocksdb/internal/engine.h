@@ -40,6 +40,9 @@ class RocksEngine final : public port::Engine {
   [[nodiscard]] base::Result<std::vector<port::TableFile>> export_ranges(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
       const std::string& folder) override;
+  [[nodiscard]] base::Result<std::vector<port::TableFile>> export_at_pace(
+      const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
+      const std::string& folder, port::Pace& pace) override;
   [[nodiscard]] base::Status ingest_replacing(const std::vector<port::FamilyRange>& ranges,
                                               const std::vector<port::TableFile>& tables,
                                               port::WriteBatch& extra) override;

@@ -8,7 +8,9 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <memory>
+#include <thread>
 #include <utility>
 
 namespace ostraka::engine_rocksdb {
@@ -31,11 +33,10 @@ base::Status make_folders(const Database& database, const std::string& folder) {
 // Writes the tables of one range, one after the other.
 class RangeExport {
  public:
-  RangeExport(Database& database, std::string folder, std::vector<port::TableFile>& tables)
-      : database_(database), folder_(std::move(folder)), tables_(tables) {}
+  RangeExport(Database& database, const ExportTarget& target, std::vector<port::TableFile>& tables)
+      : database_(database), target_(target), tables_(tables) {}
 
-  base::Status run(const port::FamilyRange& range, const rocksdb::Snapshot& snapshot,
-                   std::uint64_t table_bytes_max) {
+  base::Status run(const port::FamilyRange& range, const rocksdb::Snapshot& snapshot) {
     const rocksdb::Slice lower = range.lower;
     const rocksdb::Slice upper = range.upper;
     rocksdb::ReadOptions options;
@@ -53,7 +54,8 @@ class RangeExport {
         OSTRAKA_TRY(begin(range.family));
       }
       OSTRAKA_TRY(to_status(writer_->Put(it->key(), it->value())));
-      if (writer_->FileSize() >= table_bytes_max) {
+      keep_pace(it->key().size() + it->value().size());
+      if (writer_->FileSize() >= target_.table_bytes_max) {
         OSTRAKA_TRY(end());
       }
     }
@@ -62,11 +64,32 @@ class RangeExport {
   }
 
  private:
+  using Clock = std::chrono::steady_clock;
+
+  // In steps of a fraction of a millisecond: a reactor that wakes on this processor waits for one.
+  void keep_pace(std::size_t bytes) {
+    constexpr std::size_t kStepBytes = std::size_t{32} << 10;
+    // What a pause took beyond this is not made up for; and hurry() is noticed within it.
+    constexpr std::chrono::milliseconds kSlack(10);
+    unbooked_ += bytes;
+    if (unbooked_ < kStepBytes || target_.pace.hurries()) {
+      return;
+    }
+    const base::Duration takes = target_.pace.book(std::exchange(unbooked_, 0));
+    due_ = std::max(due_, Clock::now() - kSlack) + std::chrono::nanoseconds(takes.as_nanoseconds());
+    while (Clock::now() < due_ && !target_.pace.hurries() && !database_.retired()) {
+      std::this_thread::sleep_until(std::min(due_, Clock::now() + kSlack));
+    }
+  }
+
   base::Status begin(port::Family family) {
     tables_.push_back({.family = family,
-                       .path = folder_ + "/" + std::to_string(tables_.size()) + ".sst",
+                       .path = target_.folder + "/" + std::to_string(tables_.size()) + ".sst",
                        .bytes = 0});
-    writer_ = std::make_unique<rocksdb::SstFileWriter>(rocksdb::EnvOptions(), database_.options(),
+    rocksdb::EnvOptions writing;
+    // Else all of a table goes to the disk at its end, in front of the log's next write.
+    writing.bytes_per_sync = database_.options().bytes_per_sync;
+    writer_ = std::make_unique<rocksdb::SstFileWriter>(writing, database_.options(),
                                                        database_.handle(family));
     return to_status(writer_->Open(absolute(database_, tables_.back().path)));
   }
@@ -79,8 +102,10 @@ class RangeExport {
   }
 
   Database& database_;
-  std::string folder_;
+  const ExportTarget& target_;
   std::vector<port::TableFile>& tables_;
+  std::size_t unbooked_ = 0;
+  Clock::time_point due_ = Clock::now();
   std::unique_ptr<rocksdb::SstFileWriter> writer_;
 };
 
@@ -209,16 +234,15 @@ Ranges ranges_of(const std::vector<port::FamilyRange>& ranges, port::Family fami
 
 base::Result<std::vector<port::TableFile>> export_tables(
     Database& database, const rocksdb::Snapshot& snapshot,
-    const std::vector<port::FamilyRange>& ranges, const std::string& folder,
-    std::uint64_t table_bytes_max) {
-  OSTRAKA_TRY(make_folders(database, folder));
+    const std::vector<port::FamilyRange>& ranges, const ExportTarget& target) {
+  OSTRAKA_TRY(make_folders(database, target.folder));
   std::vector<port::TableFile> tables;
   for (const port::FamilyRange& range : ranges) {
     if (!range.upper.empty() && range.lower >= range.upper) {
       continue;
     }
-    RangeExport one(database, folder, tables);
-    OSTRAKA_TRY(one.run(range, snapshot, table_bytes_max));
+    RangeExport one(database, target, tables);
+    OSTRAKA_TRY(one.run(range, snapshot));
   }
   return tables;
 }

@@ -17,11 +17,16 @@
 
 namespace ostraka::engine_rocksdb {
 
+struct ExportTarget {
+  std::string folder;
+  std::uint64_t table_bytes_max = 0;
+  port::Pace& pace;
+};
+
 // Both: the caller holds a Database::Use. Paths are relative to `location.root`.
 [[nodiscard]] base::Result<std::vector<port::TableFile>> export_tables(
     Database& database, const rocksdb::Snapshot& snapshot,
-    const std::vector<port::FamilyRange>& ranges, const std::string& folder,
-    std::uint64_t table_bytes_max);
+    const std::vector<port::FamilyRange>& ranges, const ExportTarget& target);
 
 [[nodiscard]] base::Status ingest_tables(Database& database,
                                          const std::vector<port::FamilyRange>& ranges,

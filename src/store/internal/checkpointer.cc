@@ -21,6 +21,9 @@ constexpr base::Duration kShortAge = base::Duration::seconds(1);
 constexpr std::uint64_t kHistoryMarks = 8;
 // Of what was applied and goes to the engine.
 constexpr std::size_t kBytesPerMicrosecond = 128;
+// Members get the same entries, so they would flush at the same time, and no quorum could do
+// without a busy one. Their first intervals differ by the golden ratio: evenly, however many.
+constexpr std::uint64_t kApartPerMille = 618;
 constexpr Microseconds kLook{1};
 constexpr Microseconds kCompaction{10};
 
@@ -58,6 +61,7 @@ void Checkpointer::start() {
   Environment& environment = context_.environment();
   flushed_at_ = environment.executor.now();
   log_bytes_at_flush_ = environment.log.stats().bytes_written;
+  interval_per_mille_ = 1000 - (context_.options().self.value() * kApartPerMille % 1000);
   const port::EngineStats engine = environment.engine.stats();
   engine_epoch_ = engine.epoch;
   const std::uint64_t share = context_.options().disk_reserve_share;
@@ -217,11 +221,14 @@ void Checkpointer::watch_space(const port::EngineStats& stats) {
 
 bool Checkpointer::is_due(base::Instant now) {
   const std::uint64_t written = context_.environment().log.stats().bytes_written;
-  if (written - log_bytes_at_flush_ >= context_.options().checkpoint_log_bytes) {
+  const Options& options = context_.options();
+  if (written - log_bytes_at_flush_ >= options.checkpoint_log_bytes / 1000 * interval_per_mille_) {
     return true;
   }
   // What is removed from a full disk gives its room back behind a checkpoint only.
-  if (now - flushed_at_ < (lacks_room() ? kShortAge : context_.options().checkpoint_age)) {
+  const base::Duration age =
+      options.checkpoint_age / 1000 * static_cast<std::int64_t>(interval_per_mille_);
+  if (now - flushed_at_ < (lacks_room() ? kShortAge : age)) {
     return false;
   }
   for (const auto& [id, shard] : shards_) {
@@ -235,6 +242,7 @@ bool Checkpointer::is_due(base::Instant now) {
 
 void Checkpointer::begin_flush() {
   flushing_ = true;
+  interval_per_mille_ = 1000;
   space_.flush_due = false;
   std::swap(running_, waiting_);
   Environment& environment = context_.environment();

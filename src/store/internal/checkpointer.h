@@ -127,7 +127,8 @@ class Checkpointer {
   } space_;
   std::uint64_t completed_ = 0;
   std::uint64_t log_bytes_at_flush_ = 0;
-  std::uint64_t history_bytes_ = 0;  // Options::log_history_bytes, less on a small disk
+  std::uint64_t interval_per_mille_ = 1000;  // of the bytes and the age of Options
+  std::uint64_t history_bytes_ = 0;          // Options::log_history_bytes, less on a small disk
   std::uint64_t engine_epoch_ = 0;
   std::uint64_t flush_epoch_ = 0;  // of the engine, when the flush began
   base::Instant flushed_at_;

@@ -52,9 +52,9 @@ struct SnapshotSender::Work {
   std::string piece;
   base::Status status;
 
-  void export_tables() {
+  void export_tables(port::Pace& pace) {
     base::Result<std::vector<port::TableFile>> exported =
-        engine.export_ranges(*snapshot, ranges, folder);
+        engine.export_at_pace(*snapshot, ranges, folder, pace);
     if (exported.has_value()) {
       tables = *std::move(exported);
     } else {
@@ -91,6 +91,8 @@ struct SnapshotSender::Transfer {
   std::optional<model::ShardBounds> bounds;
   model::Term leader_term;
   std::shared_ptr<Work> work;
+  std::shared_ptr<port::Pace> export_pace;
+  unsigned lane = 0;  // of its jobs, by now
   bool job_running = false;
   bool exported = false;
   bool piece_ready = false;  // in work->piece
@@ -110,7 +112,12 @@ SnapshotSender::SnapshotSender(Context& context)
       timer_(context.environment().executor.make_timer([this] { on_timer(); })),
       alive_(std::make_shared<bool>(true)) {}
 
-SnapshotSender::~SnapshotSender() { *alive_ = false; }
+SnapshotSender::~SnapshotSender() {
+  *alive_ = false;
+  for (const auto& [id, transfer] : active_) {
+    transfer->export_pace->hurry();
+  }
+}
 
 void SnapshotSender::request(model::ShardId shard, const protocol::SendSnapshot& request) {
   want({shard, request, context_.find(shard)->protocol().status().term});
@@ -250,14 +257,23 @@ void SnapshotSender::start(const Wanted& wanted) {
            0,
            {},
            {}});
-  transfer->job_running = true;
   const std::uint64_t id = transfer->id;
-  const std::shared_ptr<Work> work = transfer->work;
-  active_.emplace(id, std::move(transfer));
+  begin_export(*active_.emplace(id, std::move(transfer)).first->second);
   timer_->arm(environment.executor.now() + kTimerInterval);
-  environment.executor.run_blocking(
-      context_.options().blocking_lane, [work] { work->export_tables(); },
-      [this, id, alive = alive_, work] {
+}
+
+// A slow one has a lane of its own: it must hold up neither the pieces of the copy before it nor a
+// snapshot that a quorum waits for.
+void SnapshotSender::begin_export(Transfer& transfer) {
+  const Options& options = context_.options();
+  transfer.job_running = true;
+  transfer.lane = transfer.is_paced ? options.copy_lane : options.blocking_lane;
+  transfer.export_pace =
+      std::make_shared<port::Pace>(transfer.is_paced ? options.copy_bytes_per_second : 0);
+  const std::shared_ptr<Work> work = transfer.work;
+  context_.environment().executor.run_blocking(
+      transfer.lane, [work, pace = transfer.export_pace] { work->export_tables(*pace); },
+      [this, id = transfer.id, alive = alive_, work] {
         work->snapshot.reset();
         if (*alive) {
           on_exported(id);
@@ -273,6 +289,7 @@ void SnapshotSender::on_exported(std::uint64_t id) {
   Transfer& transfer = *found->second;
   transfer.job_running = false;
   transfer.exported = true;
+  transfer.lane = context_.options().blocking_lane;
   if (!transfer.work->status.has_value()) {
     if (transfer.work->status.error().code == base::ErrorCode::corruption) {
       context_.on_damage(transfer.work->status.error());
@@ -443,8 +460,9 @@ void SnapshotSender::finish(std::uint64_t id, bool ok) {
   active_.erase(found);
   sent_ += ok ? 1U : 0U;
   const std::shared_ptr<Work> work = transfer->work;
+  transfer->export_pace->hurry();
   context_.environment().executor.run_blocking(
-      context_.options().blocking_lane,
+      transfer->lane,  // behind whatever still writes there
       [work] {
         work->open_file.reset();
         // Left-overs are removed at the next start in any case.

@@ -54,6 +54,7 @@ class SnapshotSender {
   void want(const Wanted& wanted);
   void start_next();
   void start(const Wanted& wanted);
+  void begin_export(Transfer& transfer);
   void on_exported(std::uint64_t id);
   void pump(Transfer& transfer);
   [[nodiscard]] bool has_turn(Transfer& transfer);

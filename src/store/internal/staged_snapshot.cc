@@ -30,8 +30,13 @@ base::Status StagedSnapshot::try_write(std::size_t file, std::uint64_t offset,
   }
   const base::ByteView pieces[] = {bytes};
   OSTRAKA_TRY(open_file->write_at(offset, pieces));
-  if (offset + bytes.size() == tables[file].bytes) {
+  // Not all of a table at its end: the log's next write would wait behind hundreds of megabytes.
+  constexpr std::uint64_t kSyncEveryBytes = std::uint64_t{1} << 20;
+  const std::uint64_t end = offset + bytes.size();
+  if (end == tables[file].bytes || end / kSyncEveryBytes != offset / kSyncEveryBytes) {
     OSTRAKA_TRY(open_file->sync());
+  }
+  if (end == tables[file].bytes) {
     open_file.reset();
   }
   return {};

@@ -207,6 +207,9 @@ void LogStream::submit() {
   io_->write.offset = segment.end;
   io_->write.pieces = io_->batch.pieces();
   segment.end += bytes;
+  if (segment.end > segment.file->bytes / 4) {
+    pool_.hurry();  // under a load of large values the rest lasts no longer than its zeroes take
+  }
   ++segment.batches;
   counters_.bytes_written += bytes;
   start_io();

@@ -8,15 +8,19 @@
 namespace ostraka::wal {
 namespace {
 
+// Of the zeroes of a spare that nobody needs yet. All members make theirs at the same time, so no
+// quorum hides what that costs the writes of the log.
+constexpr std::uint64_t kSpareBytesPerSecond = std::uint64_t{32} << 20;
+
 std::uint64_t round_up(std::uint64_t bytes) {
   return (bytes + codec::kLogSectorBytes - 1) / codec::kLogSectorBytes * codec::kLogSectorBytes;
 }
 
 base::Status fill(port::FileSystem& files, const std::string& folder, const StreamFormat& format,
-                  SegmentFile& file) {
+                  SegmentFile& file, port::Pace& pace) {
   const std::string unfinished = file.path + std::string(kUnfinishedSuffix);
   OSTRAKA_ASSIGN(file.writer, files.open(unfinished, port::OpenMode::create_new));
-  OSTRAKA_TRY(file.writer->preallocate(file.bytes));
+  OSTRAKA_TRY(file.writer->preallocate_at_pace(file.bytes, pace));
   codec::BatchHeader header;
   header.kind = codec::BatchKind::spare;
   header.identity = format.identity;
@@ -31,15 +35,21 @@ base::Status fill(port::FileSystem& files, const std::string& folder, const Stre
   return files.sync_directory(folder);
 }
 
+struct SpareOrder {
+  std::uint64_t number = 0;
+  std::uint64_t bytes = 0;
+  port::Pace pace;
+};
+
 // Makes a zero-filled file that says it is a spare, durably.
 base::Result<std::shared_ptr<SegmentFile>> make_file(port::FileSystem& files,
                                                      const std::string& folder,
                                                      const StreamFormat& format,
-                                                     std::uint64_t number, std::uint64_t bytes) {
+                                                     SpareOrder& order) {
   auto file = std::make_shared<SegmentFile>();
-  file->path = folder + "/" + segment_name(number);
-  file->bytes = bytes;
-  const base::Status made = fill(files, folder, format, *file);
+  file->path = folder + "/" + segment_name(order.number);
+  file->bytes = order.bytes;
+  const base::Status made = fill(files, folder, format, *file, order.pace);
   if (!made.has_value()) {
     file->writer.reset();
     // Gives the space back; recovery would, too.
@@ -53,8 +63,9 @@ base::Result<std::shared_ptr<SegmentFile>> make_file(port::FileSystem& files,
 }  // namespace
 
 struct SegmentPool::Job {
-  std::uint64_t number = 0;
-  std::uint64_t bytes = 0;
+  Job(std::uint64_t number, std::uint64_t bytes, std::uint64_t bytes_per_second)
+      : order{.number = number, .bytes = round_up(bytes), .pace = port::Pace(bytes_per_second)} {}
+  SpareOrder order;
   base::Result<std::shared_ptr<SegmentFile>> result = nullptr;
 };
 
@@ -68,7 +79,10 @@ SegmentPool::SegmentPool(port::FileSystem& files, port::Executor& executor, Sett
       rest_(executor.make_timer([this] { on_rest(); })),
       backoff_(settings_.retry_min) {}
 
-SegmentPool::~SegmentPool() { *alive_ = false; }
+SegmentPool::~SegmentPool() {
+  *alive_ = false;
+  hurry();
+}
 
 base::Status SegmentPool::adopt(const std::string& path, std::uint64_t bytes) {
   if (bytes != settings_.segment_bytes || spares_.size() >= settings_.spares) {
@@ -83,8 +97,8 @@ base::Status SegmentPool::adopt(const std::string& path, std::uint64_t bytes) {
 }
 
 base::Status SegmentPool::prepare_now(std::uint64_t bytes) {
-  auto made =
-      make_file(files_, settings_.folder, settings_.format, next_number_++, round_up(bytes));
+  Job job(next_number_++, bytes, 0);
+  auto made = make_file(files_, settings_.folder, settings_.format, job.order);
   if (made.has_value()) {
     spares_.push_back(*std::move(made));
     return {};
@@ -101,6 +115,7 @@ std::shared_ptr<SegmentFile> SegmentPool::take(std::uint64_t bytes) {
   });
   if (found == spares_.end()) {
     wanted_bytes_ = std::max(bytes, settings_.segment_bytes);
+    hurry();
     top_up();
     return nullptr;
   }
@@ -111,8 +126,16 @@ std::shared_ptr<SegmentFile> SegmentPool::take(std::uint64_t bytes) {
   }
   ++taken_;
   wanted_bytes_ = 0;
+  is_early_ = file->bytes >= settings_.segment_bytes;
   top_up();
   return file;
+}
+
+void SegmentPool::hurry() {
+  is_early_ = false;
+  if (job_ != nullptr) {
+    job_->order.pace.hurry();
+  }
 }
 
 void SegmentPool::give_back(std::shared_ptr<SegmentFile> file) {
@@ -144,6 +167,7 @@ void SegmentPool::on_rest() {
 }
 
 void SegmentPool::remove(std::shared_ptr<SegmentFile> file) {
+  hurry();  // a full disk may wait for this, which waits for the lane
   executor_.run_blocking(
       settings_.lane,
       [&files = files_, file = std::move(file)] {
@@ -158,7 +182,7 @@ void SegmentPool::remove(std::shared_ptr<SegmentFile> file) {
 }
 
 void SegmentPool::top_up() {
-  if (preparing_) {
+  if (job_ != nullptr) {
     return;
   }
   if (wanted_bytes_ > 0) {
@@ -178,14 +202,13 @@ std::uint64_t SegmentPool::spare_bytes() const {
 }
 
 void SegmentPool::start_job(std::uint64_t bytes) {
-  preparing_ = true;
-  auto job = std::make_shared<Job>();
-  job->number = next_number_++;
-  job->bytes = round_up(bytes);
+  const auto job =
+      std::make_shared<Job>(next_number_++, bytes, is_early_ ? kSpareBytesPerSecond : 0);
+  job_ = job;
   executor_.run_blocking(
       settings_.lane,
       [job, &files = files_, folder = settings_.folder, format = settings_.format] {
-        job->result = make_file(files, folder, format, job->number, job->bytes);
+        job->result = make_file(files, folder, format, job->order);
       },
       [this, job, alive = alive_] {
         if (*alive) {
@@ -195,7 +218,7 @@ void SegmentPool::start_job(std::uint64_t bytes) {
 }
 
 void SegmentPool::finish_job(Job& job) {
-  preparing_ = false;
+  job_.reset();
   if (job.result.has_value()) {
     spares_.push_back(*std::move(job.result));
     backoff_ = settings_.retry_min;

@@ -50,6 +50,9 @@ class SegmentPool {
 
   // A file of at least so many bytes, or null; then one is prepared and on_change follows.
   [[nodiscard]] std::shared_ptr<SegmentFile> take(std::uint64_t bytes);
+  // The next file may be needed soon. Until this is said, one that is made after take() takes its
+  // time.
+  void hurry();
   // A file that is no longer part of the log.
   void give_back(std::shared_ptr<SegmentFile> file);
   // Starts preparing when there are too few.
@@ -82,7 +85,8 @@ class SegmentPool {
   std::uint64_t wanted_bytes_ = 0;  // take() asked for this and is waiting
   std::uint32_t taken_ = 0;         // in this period
   std::uint32_t taken_before_ = 0;  // in the one before
-  bool preparing_ = false;
+  std::shared_ptr<Job> job_;
+  bool is_early_ = false;  // the segment that was taken last has much room left
   bool full_ = false;
 };
 
