@@ -79,6 +79,7 @@
   X(replica, late_expiry, "a key is shown until some entry happens to end its time")               \
   X(replica, clock_rates_ignored, "a promise counts however fast the voter's clock runs")          \
   X(replica, clock_gap_ignored, "a lease goes on where it was when the machine was suspended")     \
+  X(replica, sleeper_speaks, "a replica that slept helps a new leader within its node's promise")  \
   X(replica, full_for_ever, "a disk that was full once stays so")                                  \
   X(replica, no_removals_when_full, "the reserve of a full disk is there for nobody")              \
   X(replica, install_resets_slots, "a snapshot takes away what was accepted behind it")            \

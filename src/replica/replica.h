@@ -38,6 +38,9 @@
 
 namespace ostraka::replica {
 
+class NodeLeases;
+class NodePromises;
+
 enum class ReadKind : std::uint8_t {
   linearizable,  // leader only: lease, else a read barrier; elsewhere not_leader
   // any replica: provably not staler than max_staleness (0 = linearizable on a follower)
@@ -103,6 +106,9 @@ struct Parts {
   // Of all shards of a node; null: this one's own.
   NodeClocks* node_clocks = nullptr;
   AwakeShards* awake = nullptr;
+  // Both or none; without them each read wakes a shard. `peers` is `promises` then.
+  NodePromises* promises = nullptr;
+  NodeLeases* leases = nullptr;
 };
 
 // What this node found out about another's monotonic clock.
@@ -141,6 +147,7 @@ struct Counters {
   std::uint64_t sleeps = 0;            // times that it fell asleep
   std::uint64_t log_reads = 0;         // entries that were not in the log cache
   std::uint64_t lease_reads = 0;
+  std::uint64_t sleeping_reads = 0;  // of those, by the leases of nodes
   std::uint64_t barrier_reads = 0;
   std::uint64_t local_reads = 0;    // stale and bounded staleness
   std::uint64_t expiry_reads = 0;   // waited for the log to end a key whose time was just over

@@ -19,7 +19,7 @@ ostraka_module(
   TESTS acquaintances_test.cc cluster_test.cc engines_test.cc founding_test.cc many_shards_test.cc
         repair_test.cc
         salvage_test.cc scripts_test.cc
-        sleep_test.cc snapshot_crash_test.cc snapshot_frame_test.cc wake_test.cc
+        sleep_test.cc sleeping_reads_test.cc snapshot_crash_test.cc snapshot_frame_test.cc wake_test.cc
         cluster_world_test.cc cluster_world_test.h slow_engine_test.h
   TEST_DEPS engine_memory sim_ports wal
   FUZZ snapshot_frame_fuzz.cc)

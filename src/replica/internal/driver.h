@@ -45,6 +45,8 @@ class Driver {
   virtual void trim_caches() = 0;
   // Lets the shard sleep when nobody uses it.
   virtual void look_for_sleep() = 0;
+  // Ends a sleep. `by`: whose message does it; none when it comes from here.
+  virtual void wake(model::NodeId by) = 0;
 };
 
 }  // namespace ostraka::replica

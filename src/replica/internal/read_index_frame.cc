@@ -7,7 +7,11 @@ constexpr std::uint8_t kVersion = 1;
 
 bool is_known(std::uint8_t kind) {
   return kind >= static_cast<std::uint8_t>(ReadIndexKind::commit_index) &&
-         kind <= static_cast<std::uint8_t>(ReadIndexKind::sleep);
+         kind <= static_cast<std::uint8_t>(ReadIndexKind::woken);
+}
+
+bool has_generation(ReadIndexKind kind) {
+  return kind == ReadIndexKind::sleep || kind == ReadIndexKind::promise;
 }
 
 }  // namespace
@@ -29,9 +33,11 @@ void encode(const ReadIndexReply& reply, std::string& out) {
   writer.u8(static_cast<std::uint8_t>(reply.kind));
   writer.u64(reply.ticket);
   writer.u8(reply.ok ? 1 : 0);
-  writer.u64(reply.kind == ReadIndexKind::monotonic_clock
-                 ? static_cast<std::uint64_t>(reply.clock.as_nanoseconds())
-                 : reply.index.value());
+  if (reply.kind == ReadIndexKind::monotonic_clock) {
+    writer.i64(reply.clock.as_nanoseconds());
+  } else {
+    writer.u64(has_generation(reply.kind) ? reply.generation : reply.index.value());
+  }
   writer.i64(reply.wall.as_milliseconds());
 }
 
@@ -69,6 +75,8 @@ base::Result<ReadIndexReply> decode_read_index_reply(base::ByteView body) {
   const std::uint64_t number = reader.u64();
   if (reply.kind == ReadIndexKind::monotonic_clock) {
     reply.clock = base::Instant::from_nanoseconds(static_cast<std::int64_t>(number));
+  } else if (has_generation(reply.kind)) {
+    reply.generation = number;
   } else {
     reply.index = model::LogIndex(number);
   }

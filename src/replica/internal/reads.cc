@@ -43,6 +43,18 @@ void Reads::linearizable(Read& read) {
   issue_later_.post_end_of_turn();
 }
 
+void Reads::by_node_leases(Read& read) {
+  if (admit(read)) {
+    ++env_.counters.lease_reads;
+    ++env_.counters.sleeping_reads;
+    wait_or_serve(read, env_.protocol.commit_index());
+  }
+}
+
+void Reads::remote_by_node_leases(model::NodeId from, std::uint64_t ticket) {
+  answer({from, ticket}, true, env_.protocol.commit_index());
+}
+
 // The clock is sampled here, after the request arrived: a cached sample could lie before the moment
 // at which another leader was elected.
 bool Reads::is_leased() {

@@ -52,6 +52,9 @@ class Reads final : private kv::ReadClock {
   explicit Reads(const Environment& environment);
 
   void linearizable(Read& read);
+  // For a leader that holds the promises of nodes now, and has applied all of its log.
+  void by_node_leases(Read& read);
+  void remote_by_node_leases(model::NodeId from, std::uint64_t ticket);
   // Serves from what is applied (waits while the state machine is not whole).
   void local(Read& read);
   // A follower asks for the commit index.

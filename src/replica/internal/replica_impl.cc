@@ -3,9 +3,9 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
-#include "codec/script_stop.h"
 #include "model/shard.h"
 #include "replica/membership_target.h"
+#include "replica/node_promises.h"
 
 #include <algorithm>
 #include <tuple>
@@ -133,6 +133,9 @@ void Replica::Impl::stop() {
     feed(protocol::StepDown{});
   }
   flags_.stopped = true;
+  if (parts_.promises != nullptr) {
+    parts_.promises->leave(parts_.shard);
+  }
   count_awake(false);
   work_.stop();
   sleep_.timer.reset();
@@ -208,86 +211,6 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
   queued.owned->message = message;
   queued.owned->payloads.assign(payloads.begin(), payloads.end());
   queued.body = protocol::Received{&queued.owned->message};
-}
-
-void Replica::Impl::on_read_index_request(model::NodeId from, base::ByteView body) {
-  const base::Result<ReadIndexRequest> request = decode_read_index_request(body);
-  if (!request.has_value() || flags_.stopped || error_.has_value()) {
-    return;
-  }
-  if (request->kind == ReadIndexKind::commit_index) {
-    ++sleep_.questions;
-    wake(from);
-    reads_.remote(from, request->ticket);
-    return;
-  }
-  if (request->kind == ReadIndexKind::sleep) {
-    on_sleep_offer(from, *request);
-    return;
-  }
-  ReadIndexReply reply;
-  reply.kind = request->kind;
-  reply.ticket = request->ticket;
-  reply.ok = true;
-  if (request->kind == ReadIndexKind::clock) {
-    reply.wall = parts_.executor.wall_now();
-  } else {
-    reply.clock = parts_.executor.now();
-  }
-  std::string frame;
-  encode(reply, frame);
-  static_cast<void>(parts_.peers.send_read_index_reply(parts_.shard, from, frame));
-}
-
-void Replica::Impl::on_read_index_reply(model::NodeId from, base::ByteView body) {
-  const base::Result<ReadIndexReply> reply = decode_read_index_reply(body);
-  if (!reply.has_value() || flags_.stopped) {
-    return;
-  }
-  if (reply->kind == ReadIndexKind::commit_index) {
-    stale_reads_.on_reply(*reply);
-  } else if (reply->kind == ReadIndexKind::clock) {
-    work_.on_clock_reply(from, *reply);
-  } else if (reply->kind == ReadIndexKind::sleep) {
-    on_sleep_reply(from, *reply);
-  } else {
-    peer_clocks_.on_reply(from, *reply);
-  }
-}
-
-void Replica::Impl::read(Read& read) {
-  if (flags_.stopped || error_.has_value()) {
-    read.complete(base::fail(flags_.stopped ? base::ErrorCode::shutting_down : error_->code));
-    return;
-  }
-  if (flags_.asleep && read.kind != ReadKind::stale) {
-    wake({});
-  }
-  // A copy with damage in it is not read while others have whole ones.
-  if (health_.damage.has_value() && read.kind != ReadKind::linearizable && !leads() &&
-      !leader().is_none()) {
-    read.complete(base::fail(base::ErrorCode::not_leader));
-    return;
-  }
-  switch (read.kind) {
-    case ReadKind::linearizable:
-      if (codec::is_script_stop(read.command.view()) && leads()) [[unlikely]] {
-        intake_.stop_script(read);
-      } else {
-        reads_.linearizable(read);
-      }
-      return;
-    case ReadKind::stale:
-      reads_.local(read);
-      return;
-    case ReadKind::bounded_staleness:
-      if (leads()) {
-        reads_.linearizable(read);
-      } else {
-        stale_reads_.read(read);
-      }
-      return;
-  }
 }
 
 void Replica::Impl::snapshot_installed(const protocol::SnapshotMeta& meta) {

@@ -66,7 +66,6 @@ class Replica::Impl final : public Driver,
   void set_write_stalled(bool stalled) { flags_.write_stalled = stalled; }
   [[nodiscard]] Status status() const;
   [[nodiscard]] bool asleep() const { return flags_.asleep; }
-  void wake(model::NodeId by);
   [[nodiscard]] bool is_woken_by(model::NodeId node) const;
 
   // Driver
@@ -89,6 +88,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] base::ErrorCode on_damage(const base::Error& error) override;
   void trim_caches() override;
   void look_for_sleep() override;
+  void wake(model::NodeId by) override;
 
   // port::DurableListener
   void on_durable(std::uint64_t cookie) override;
@@ -190,7 +190,8 @@ class Replica::Impl final : public Driver,
   void on_sleep_offer(model::NodeId from, const ReadIndexRequest& offer);
   void on_sleep_reply(model::NodeId from, const ReadIndexReply& reply);
   [[nodiscard]] bool is_before_answer(model::NodeId from) const;
-  void send_sleep_reply(model::NodeId to, std::uint64_t ticket, bool agrees);
+  void send_sleep_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
+                        std::uint64_t generation = 0);
   void begin_asleep();
   void count_awake(bool awake);
   void fall_asleep(base::Instant now);
@@ -198,6 +199,11 @@ class Replica::Impl final : public Driver,
   void wake_for(const protocol::EventBody& body);
   void wake_others();
   void call_leader(model::NodeId woken_by);
+  // replica_sleeping_reads.cc
+  [[nodiscard]] bool sleeps_through_read();
+  [[nodiscard]] bool has_node_leases();
+  void release_members();
+  void on_frame_of_promises(model::NodeId from, const ReadIndexRequest& request);
   // replica_impl.cc
   [[nodiscard]] bool must_wait() const;
   void drain();
@@ -268,7 +274,10 @@ class Replica::Impl final : public Driver,
     std::uint64_t offer = 0;                // the newest
     std::vector<model::NodeId> unanswered;  // by whom
     std::vector<model::NodeId> missing;     // was silent then: has to be woken for when it is back
-    std::unique_ptr<port::Timer> timer;     // ends the offer, or the sleep; of who has led
+    std::vector<std::pair<model::NodeId, std::uint64_t>> agreed;  // with their generations
+    std::uint32_t reads = 0;                                      // that it has slept through
+    base::Instant reads_since;
+    std::unique_ptr<port::Timer> timer;  // ends the offer, or the sleep; of who has led
   } sleep_;
   // What is off the path of a command: who asked for what, timers, the configuration last told.
   struct Housekeeping {

@@ -1,12 +1,13 @@
 // A shard that nobody uses sleeps: its members agree on it, and then none of them has a timer or
 // sends anything until somebody wants something.
 //
-// Nothing safe depends on the agreement: for the others a replica that sleeps is one that is slow,
-// and the protocol's own time stands still for it (protocol_clock.h). It only sees to it that
-// nobody is left awake without a leader, or asleep without an entry. Why:
-// docs/design/0011-quiet-shards.md.
+// For the others a replica that sleeps is one that is slow, and the protocol's own time stands
+// still for it (protocol_clock.h). The agreement sees to it that nobody is left awake without a
+// leader, or asleep without an entry; only reads in the sleep rest on it
+// (replica_sleeping_reads.cc). Why: docs/design/0011-quiet-shards.md.
 #include "protocol/core/protocol.h"
 #include "replica/internal/replica_impl.h"
+#include "replica/node_promises.h"
 
 #include <algorithm>
 #include <utility>
@@ -145,7 +146,9 @@ void Replica::Impl::on_sleep_offer(model::NodeId from, const ReadIndexRequest& o
                       status.term == offer.term && status.last_index == offer.last &&
                       is_idle(status) &&
                       !parts_.state_machine->collect_garbage(options_.garbage_keys_max);
-  send_sleep_reply(from, offer.ticket, agrees);
+  const bool binds = agrees && parts_.promises != nullptr;
+  send_sleep_reply(from, offer.ticket, agrees,
+                   binds ? parts_.promises->bind(parts_.shard, from, offer.term, offer.ticket) : 0);
   if (!agrees) {
     wake(from);
   } else if (!flags_.asleep) {
@@ -160,16 +163,21 @@ void Replica::Impl::on_sleep_reply(model::NodeId from, const ReadIndexReply& rep
     wake(from);
     sleep_.used_at = parts_.executor.now();
   } else if (flags_.asleep && reply.ticket == sleep_.offer &&
-             std::erase(sleep_.unanswered, from) != 0 && sleep_.unanswered.empty()) {
-    settle_down();
+             std::erase(sleep_.unanswered, from) != 0) {
+    sleep_.agreed.emplace_back(from, reply.generation);
+    if (sleep_.unanswered.empty()) {
+      settle_down();
+    }
   }
 }
 
-void Replica::Impl::send_sleep_reply(model::NodeId to, std::uint64_t ticket, bool agrees) {
+void Replica::Impl::send_sleep_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
+                                     std::uint64_t generation) {
   ReadIndexReply reply;
   reply.kind = ReadIndexKind::sleep;
   reply.ticket = ticket;
   reply.ok = agrees;
+  reply.generation = generation;
   std::string frame;
   encode(reply, frame);
   static_cast<void>(parts_.peers.send_read_index_reply(parts_.shard, to, frame));
@@ -225,7 +233,6 @@ void Replica::Impl::settle_down() {
   }
 }
 
-// `by`: whose message does it; none when it comes from here.
 void Replica::Impl::wake(model::NodeId by) {
   if (!flags_.asleep) {
     return;
@@ -233,6 +240,8 @@ void Replica::Impl::wake(model::NodeId by) {
   const base::Instant now = parts_.executor.now();
   flags_.asleep = false;
   count_awake(true);
+  parts_.state_machine->use_memory();
+  release_members();
   if (protocol_clock_.wake(now)) {
     // No promise of before counts any more, so the clock is watched anew.
     clock_watch_ = ClockWatch(options_.lease);

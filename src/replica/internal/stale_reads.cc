@@ -112,6 +112,9 @@ void StaleReads::ask() {
 }
 
 void StaleReads::on_timer() {
+  if (!waiting_.empty()) {
+    env_.driver.wake({});  // in its sleep it would not find out that its leader leads no more
+  }
   const base::Instant now = env_.executor.now();
   while (true) {
     const auto late = std::find_if(waiting_.begin(), waiting_.end(), [this, now](const Read* r) {

@@ -27,6 +27,8 @@ Store::Impl::Impl(Environment environment, Options options)
       options_(std::move(options)),
       budgets_(options_.shared),
       link_(environment_.transport),
+      promises_(environment_.executor, link_, options_.protocol.lease, options_.seed),
+      leases_(environment_.executor, link_, clocks_, options_.protocol),
       sender_(*this),
       receiver_(*this),
       checkpointer_(
@@ -248,13 +250,27 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   std::unique_ptr<protocol::Protocol> protocol = make_protocol(shard, recovery.recovered, is_new);
   OSTRAKA_ASSERT(protocol->keeps_slots() == keeps_slots, "the factory makes another engine");
 
-  auto replica = std::make_unique<replica::Replica>(
-      replica::Parts{shard, options_.self, environment_.executor, environment_.log, link_, *this,
-                     std::move(protocol), std::move(state), recovery.recovered.hard_state,
-                     std::move(recovery.unapplied), recovery.reset_log,
-                     std::move(recovery.first_write), environment_.scripts, &budgets_.proposals,
-                     &budgets_.log_cache, was_here, &clocks_, &awake_},
-      options_.replica);
+  auto replica = std::make_unique<replica::Replica>(replica::Parts{shard,
+                                                                   options_.self,
+                                                                   environment_.executor,
+                                                                   environment_.log,
+                                                                   promises_,
+                                                                   *this,
+                                                                   std::move(protocol),
+                                                                   std::move(state),
+                                                                   recovery.recovered.hard_state,
+                                                                   std::move(recovery.unapplied),
+                                                                   recovery.reset_log,
+                                                                   std::move(recovery.first_write),
+                                                                   environment_.scripts,
+                                                                   &budgets_.proposals,
+                                                                   &budgets_.log_cache,
+                                                                   was_here,
+                                                                   &clocks_,
+                                                                   &awake_,
+                                                                   &promises_,
+                                                                   &leases_},
+                                                    options_.replica);
   replica::Replica& opened = *replica;
   replicas_.emplace(shard, std::move(replica));
   by_id_.emplace(shard.value(), &opened);
@@ -302,6 +318,7 @@ void Store::Impl::stop() {
   scrubber_.stop();
   silence_.stop();
   wake_queue_.stop();
+  leases_.stop();
   for (auto& [shard, replica] : replicas_) {
     replica->stop();
   }

@@ -2,6 +2,8 @@
 #pragma once
 
 #include "replica/listener.h"
+#include "replica/node_leases.h"
+#include "replica/node_promises.h"
 #include "store/internal/acquaintances.h"
 #include "store/internal/budgets.h"
 #include "store/internal/checkpointer.h"
@@ -120,6 +122,8 @@ class Store::Impl final : public Context, public replica::Host {
   replica::NodeClocks clocks_;
   replica::AwakeShards awake_;
   PeerLink link_;
+  replica::NodePromises promises_;
+  replica::NodeLeases leases_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
   Checkpointer checkpointer_;
