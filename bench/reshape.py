@@ -141,7 +141,8 @@ def text(report: Report) -> str:
     def step(name: str, told: Report) -> str:
         longer = ", longer than the load" if told["outlasted_load"] else ""
         return (f"{name} ({told['seconds']:.1f} s{longer}): p99 {told['p99_ms']:.1f}, longest "
-                f"{told['max_ms']:.0f} ms, refused {told['refused']}, lost {told['lost']}")
+                f"{told['max_ms']:.0f} ms, refused {told['refused']} (available "
+                f"{told['availability']:.3%}), lost {told['lost']}")
     return ". ".join(f"{each['nodes']} nodes, {each['offered']:,.0f}/s: " +
                      "; ".join(step(*told) for told in each["steps"].items())
                      for each in report["clusters"])
