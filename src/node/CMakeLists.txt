@@ -131,6 +131,7 @@ ostraka_module(
     keyspaces_world_test.h
     limits_test.cc
     load_samples_test.cc
+    lost_shards_test.cc
     node_status_test.cc
     membership_test.cc
     merge_clients_test.cc
