@@ -55,8 +55,13 @@ def latency(share: float, by: str) -> str:
 ROWS: dict[str, list[Panel]] = {
     "At a glance": [
         number("Nodes", "that answer", "sum(ostraka_up@)"),
-        number("Without a leader", "nodes that wait for one; /status and the log say for whom",
+        number("Without a leader",
+               "nodes that wait for one of databases 0 to 15; /status and the log say for whom",
                "count(ostraka_leader_known@ == 0) or vector(0)", 1),
+        number("Shards without a leader", "of keyspaces, as the node sees it that misses the most",
+               "max(ostraka_shards_without_leader@)", 1),
+        number("Shards with too few copies", "of keyspaces; 'ostraka status' says why",
+               "max(ostraka_shards_under_replicated@)", 1),
         number("Data damaged", "nodes with damaged data that has not been replaced yet",
                "sum(ostraka_data_damaged@)", 1),
         number("Disk full or slow", "nodes whose log cannot grow, or is too slow for a leader",
@@ -86,9 +91,9 @@ ROWS: dict[str, list[Panel]] = {
     ],
     "Replication": [
         Panel("Leader", "of databases 0 to 15", "none", {NODE: "ostraka_raft_leader@"}),
-        Panel("Elections", "changes of the term within five minutes; at rest there are none",
+        Panel("Elections", "of databases 0 to 15 within five minutes; at rest there are none",
               "none", {NODE: "changes(ostraka_raft_term@[5m])"}),
-        Panel("Lag", "entries that are committed and not applied on a node", "none",
+        Panel("Lag", "entries of databases 0 to 15 that are committed and not applied", "none",
               {NODE: "ostraka_raft_lag_entries@"}),
         Panel("Peers without a connection", "as each node sees it", "none",
               {NODE: "count by (instance) (ostraka_peer_connected@ == 0) or "

@@ -10,6 +10,7 @@ ostraka_module(
     internal/clock_report.cc
     internal/controller.cc
     internal/copy_answers.cc
+    internal/copy_counts.cc
     internal/copy_frames.cc
     internal/copy_keeper.cc
     internal/copy_watch.cc
@@ -68,6 +69,7 @@ ostraka_module(
     internal/clock_report.h
     internal/controller.h
     internal/copy_answers.h
+    internal/copy_counts.h
     internal/copy_frames.h
     internal/copy_keeper.h
     internal/copy_watch.h
@@ -144,6 +146,7 @@ ostraka_module(
     read_spread_test.cc
     shard_faults_test.cc
     shard_faults_test.h
+    shard_metrics_test.cc
     shard_orders_test.cc
     shard_recovery_test.cc
     shard_report_test.cc

@@ -143,6 +143,8 @@ class StoreListener {
   // As Store::members(). The store has passed it to Transport::set_members.
   virtual void on_members(const std::vector<model::Member>&) {}
   virtual void on_removed(model::ShardId) {}
+  // A copy is stopped, and find() has it no more: the last look at what it has counted.
+  virtual void on_closed(replica::Replica&) {}
   // A piece that was split off from `shard` is open here.
   virtual void on_split(model::ShardId /*shard*/, model::ShardId /*child*/) {}
   // `shard` has the keys of `right`, which answers from its sessions only. From within apply.

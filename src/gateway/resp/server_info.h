@@ -47,7 +47,7 @@ struct ServerFacts {
   std::uint64_t memory_bytes = 0;
   std::uint64_t memory_peak_bytes = 0;
   std::uint64_t machine_memory_bytes = 0;
-  std::uint64_t expired_keys = 0;  // of databases 0 to 15, since the start
+  std::uint64_t expired_keys = 0;  // in all copies of this node, since the start
   std::uint32_t nodes = 1;
   // Replicas besides the leader that have every acknowledged write: the size of a majority less
   // one.

@@ -113,6 +113,14 @@ void Distribution::begin(Admin& admin) {
   look();
 }
 
+placement::Overview Distribution::overview() const {
+  placement::Picture picture = controller_.picture_of(router_.map().directory());
+  for (placement::NodePicture& node : picture.nodes) {
+    node.alive = reports_.is_connected(node.id);  // only a controller counts how long one is silent
+  }
+  return placement::overview(picture);
+}
+
 // Who leads a shard that was only expected tells everybody that the split is done: nobody waits for
 // the directory to say so.
 void Distribution::on_leader(model::ShardId shard) {

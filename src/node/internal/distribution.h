@@ -16,6 +16,7 @@
 #include "node/internal/repeat_guard.h"
 #include "node/internal/replica_shard.h"
 #include "node/internal/shard_reports.h"
+#include "placement/overview.h"
 #include "router/cluster_router.h"
 
 #include <cstdint>
@@ -55,6 +56,8 @@ class Distribution {
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
   [[nodiscard]] ShardReports& reports() { return reports_; }
+  // By what this node hears, whether it controls or not.
+  [[nodiscard]] placement::Overview overview() const;
   // Opens what the disk has. Blocks (start-up); the home shard is open.
   void open_stored() { copies_.open_stored(); }
   // From then on the directory is followed, and requests are answered through `admin`.

@@ -12,6 +12,7 @@
 #include "kv/key_count.h"
 #include "node/internal/admin.h"
 #include "node/internal/channel_frames.h"
+#include "node/internal/copy_counts.h"
 #include "node/internal/copy_frames.h"
 #include "node/internal/distribution.h"
 #include "node/internal/origin.h"
@@ -105,6 +106,7 @@ struct NodeContext {
   Origin origin;
   const protocol::Engine* engine = nullptr;  // once the identity is known
   base::Instant started_at;
+  CopyCounts closed_copies;
   Machinery parts;
   std::string redis_tls;  // where clients are served with TLS; empty: nowhere
   std::string http_tls;

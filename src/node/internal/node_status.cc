@@ -73,10 +73,6 @@ void replica_metrics(const NodeFacts& facts, MetricsText& out) {
         status.fitness.slow ? 1.0 : 0.0);
   gauge(out, "ostraka_data_damaged", "1 from finding damaged data until all of it is replaced",
         status.fitness.damaged ? 1.0 : 0.0);
-  gauge(out, "ostraka_proposal_bytes", "Commands accepted and not applied", status.proposal_bytes);
-  gauge(out, "ostraka_log_cache_bytes", "Log payloads kept in memory", status.log_cache_bytes);
-  counter(out, "ostraka_raft_resent_bytes_total", "Entry payload sent to a peer once more",
-          raft.resent_bytes);
   for (const protocol::PeerStatus& peer : raft.peers) {
     const std::string id = fmt::format("{}", peer.id.value());
     const base::MetricLabel label{"peer", id};
@@ -103,8 +99,18 @@ void shared_gauge(MetricsText& out, std::string_view name, std::string_view help
   }
 }
 
-void counter_metrics(const NodeFacts& facts, MetricsText& out) {
-  if (const auto& replica = facts.replica_counters) {
+void copy_metrics(const NodeFacts& facts, MetricsText& out) {
+  gauge(out, "ostraka_shard_copies", "Shards of keyspaces with a copy here", facts.shards.copies);
+  gauge(out, "ostraka_shards_led", "Of these, led by this node", facts.shards.led);
+  gauge(out, "ostraka_shards_asleep", "Of these, not used lately", facts.shards.asleep);
+  gauge(out, "ostraka_shards_without_leader", "Shards of the cluster of which no leader is heard",
+        facts.shards.without_leader);
+  gauge(out, "ostraka_shards_under_replicated", "Shards of the cluster with too few copies",
+        facts.shards.under_replicated);
+  if (const auto& counts = facts.counts) {
+    const replica::Counters* const replica = &counts->replica;
+    counter(out, "ostraka_raft_resent_bytes_total", "Entry payload sent to a peer once more",
+            counts->resent_bytes);
     counter(out, "ostraka_commands_proposed_total", "Commands accepted by the leader here",
             replica->commands);
     counter(out, "ostraka_entries_proposed_total", "Log entries proposed here",
@@ -121,12 +127,12 @@ void counter_metrics(const NodeFacts& facts, MetricsText& out) {
                                       {"barrier", replica->barrier_reads},
                                       {"local", replica->local_reads}}) {
       const base::MetricLabel label{"kind", kind};
-      out.counter({"ostraka_reads_total", "Reads served by the replica here"}, count, {&label, 1});
+      out.counter({"ostraka_reads_total", "Reads served by the copies here"}, count, {&label, 1});
     }
     counter(out, "ostraka_expiry_reads_total",
             "Reads that waited for the log to end a key whose time was just over",
             replica->expiry_reads);
-    counter(out, "ostraka_refused_total", "Commands and reads refused by the replica",
+    counter(out, "ostraka_refused_total", "Commands and reads refused by the copies here",
             replica->refused);
     counter(out, "ostraka_scripts_total", "Scripts run here, some of them more than once",
             replica->scripts);
@@ -135,13 +141,13 @@ void counter_metrics(const NodeFacts& facts, MetricsText& out) {
     counter(out, "ostraka_leadership_handed_over_total",
             "Times that this node, unfit to lead, offered leadership to another",
             replica->handed_over);
-  }
-  if (const auto& cache = facts.record_cache) {
-    counter(out, "ostraka_record_cache_hits_total", "Records found in memory", cache->hits);
+    counter(out, "ostraka_record_cache_hits_total", "Records found in memory", counts->cache_hits);
     counter(out, "ostraka_record_cache_misses_total", "Keys looked for in the engine",
-            cache->misses);
-    gauge(out, "ostraka_record_cache_bytes", "Memory that keeps records for reads", cache->bytes);
+            counts->cache_misses);
   }
+}
+
+void storage_metrics(const NodeFacts& facts, MetricsText& out) {
   if (const auto& log = facts.log) {
     counter(out, "ostraka_log_syncs_total", "Durable writes of the log", log->syncs);
     counter(out, "ostraka_log_bytes_written_total", "Bytes written to the log", log->bytes_written);
@@ -166,6 +172,11 @@ void counter_metrics(const NodeFacts& facts, MetricsText& out) {
     gauge(out, "ostraka_engine_disk_bytes", "Tables and large values on disk",
           store->engine.disk_bytes);
     gauge(out, "ostraka_engine_estimated_keys", "Keys, estimated", store->engine.estimated_keys);
+    gauge(out, "ostraka_proposal_bytes", "Commands accepted and not applied",
+          store->shared.proposals);
+    gauge(out, "ostraka_log_cache_bytes", "Log payloads kept in memory", store->shared.log_cache);
+    gauge(out, "ostraka_record_cache_bytes", "Memory that keeps records for reads",
+          store->shared.records);
     shared_gauge(out, "ostraka_shared_bytes", "Held by all shards of this node together",
                  store->shared);
     shared_gauge(out, "ostraka_shared_limit_bytes", "What they may hold together",
@@ -375,10 +386,8 @@ void add_metrics(const NodeFacts& facts, base::MetricsText& out) {
   if (facts.replica.has_value()) {
     replica_metrics(facts, out);
   }
-  gauge(out, "ostraka_shard_copies", "Shards of keyspaces with a copy here", facts.shards.copies);
-  gauge(out, "ostraka_shards_led", "Of these, led by this node", facts.shards.led);
-  gauge(out, "ostraka_shards_asleep", "Of these, not used lately", facts.shards.asleep);
-  counter_metrics(facts, out);
+  copy_metrics(facts, out);
+  storage_metrics(facts, out);
   router_metrics(facts, out);
   if (facts.redis != nullptr) {
     command_metrics(*facts.redis, out);

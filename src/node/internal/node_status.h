@@ -5,10 +5,10 @@
 #include "base/metrics_text.h"
 #include "gateway/memory/client_memory.h"
 #include "gateway/resp/statistics.h"
-#include "kv/state_machine.h"
 #include "model/cluster_version.h"
 #include "model/membership.h"
 #include "node/environment.h"
+#include "node/internal/copy_counts.h"
 #include "port/log_store.h"
 #include "replica/replica.h"
 #include "router/node_router.h"
@@ -35,9 +35,8 @@ struct NodeFacts {
   std::string redis_tls_address;  // empty: nowhere
   std::string http_tls_address;
   double uptime_seconds = 0;
-  std::optional<replica::Status> replica;
-  std::optional<replica::Counters> replica_counters;
-  std::optional<kv::CacheStatus> record_cache;
+  std::optional<replica::Status> replica;  // of the home shard
+  std::optional<CopyCounts> counts;        // of all copies that are or were here
   std::optional<store::StoreStatus> store;
   std::optional<port::LogStoreStats> log;
   std::optional<router::RouterStatus> router;
@@ -48,6 +47,9 @@ struct NodeFacts {
     std::uint64_t copies = 0;
     std::uint64_t led = 0;
     std::uint64_t asleep = 0;
+    // Of the whole cluster, as this node hears of it.
+    std::uint64_t without_leader = 0;
+    std::uint64_t under_replicated = 0;
   } shards;
   std::vector<peer::PeerConnectionStatus> peers;
   std::uint64_t free_disk_bytes = 0;

@@ -48,7 +48,7 @@ gateway::resp::ServerFacts Reporting::facts() {
     facts.leader_name = node_.parts.admin->name_of(replica->leader());
     const model::Configuration& now = replica->protocol().configuration();
     facts.nodes = static_cast<std::uint32_t>(all_members(now).size());
-    facts.expired_keys = replica->state_machine().expired_keys();
+    facts.expired_keys = expired_keys();
     facts.acknowledging_replicas = static_cast<std::uint32_t>(now.voters.size() / 2);
   }
   facts.executable = node_.options.executable;
@@ -64,6 +64,14 @@ gateway::resp::ServerFacts Reporting::facts() {
   facts.reactor_user_seconds = usage.reactor_user_seconds;
   facts.reactor_system_seconds = usage.reactor_system_seconds;
   return facts;
+}
+
+std::uint64_t Reporting::expired_keys() const {
+  std::uint64_t sum = node_.closed_copies.expired_keys;
+  for (const model::ShardId shard : node_.parts.store->shards()) {
+    sum += node_.parts.store->find(shard)->state_machine().expired_keys();
+  }
+  return sum;
 }
 
 model::ClusterVersion Reporting::cluster_version() {
@@ -136,8 +144,6 @@ NodeFacts Reporting::node_facts() const {
   if (replica::Replica* replica = node_.replica()) {
     facts.replica = replica->status();
     facts.cluster_version = replica->cluster_version();
-    facts.record_cache = replica->state_machine().cache();
-    facts.replica_counters = replica->counters();
     facts.leader_name = parts.admin->name_of(replica->leader());
   }
   for (const model::ShardId shard : parts.store->shards()) {
@@ -172,7 +178,17 @@ std::string Reporting::whom_it_waits_for() const {
 }
 
 void Reporting::append_metrics(base::MetricsText& out) const {
-  add_metrics(node_facts(), out);
+  NodeFacts facts = node_facts();
+  if (facts.replica.has_value()) {
+    CopyCounts& counts = facts.counts.emplace(node_.closed_copies);
+    for (const model::ShardId shard : node_.parts.store->shards()) {
+      counts.add(*node_.parts.store->find(shard));
+    }
+    const placement::Overview overview = node_.parts.distribution->overview();
+    facts.shards.without_leader = overview.without_leader;
+    facts.shards.under_replicated = overview.under_replicated;
+  }
+  add_metrics(facts, out);
   node_.environment.process.append_metrics(out);
 }
 

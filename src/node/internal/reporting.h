@@ -29,6 +29,7 @@ class Reporting final : public gateway::resp::ServerInfo {
   [[nodiscard]] gateway::resp::ScriptFacts scripts() override;
   [[nodiscard]] base::Result<std::unique_ptr<gateway::resp::DumpRequest>> ask_for_dump() override;
 
+  // Without what only the metrics tell: that takes a closer look at every shard.
   [[nodiscard]] NodeFacts node_facts() const;
   void append_metrics(base::MetricsText& out) const;
   // Asks every member for its own status and puts the answers together.
@@ -36,6 +37,7 @@ class Reporting final : public gateway::resp::ServerInfo {
 
  private:
   [[nodiscard]] std::string whom_it_waits_for() const;
+  [[nodiscard]] std::uint64_t expired_keys() const;
 
   NodeContext& node_;
   const Forming& forming_;

@@ -35,6 +35,7 @@ class Serving final : public peer::TransportHandler, public store::StoreListener
   // store::StoreListener
   void on_role(model::ShardId shard, const protocol::RoleChange& change) override;
   void on_removed(model::ShardId shard) override;
+  void on_closed(replica::Replica& copy) override { node_.closed_copies.add(copy); }
   void on_merge(model::ShardId shard, model::ShardId right) override {
     node_.parts.distribution->on_merge(shard, right);
   }

@@ -290,6 +290,9 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   sender_.forget(shard);
   receiver_.forget(shard);
   closed->stop();
+  if (listener_ != nullptr) {
+    listener_->on_closed(*closed);
+  }
   return closed;
 }
 
