@@ -35,12 +35,13 @@ _ostraka() {
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace alter') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --split-bytes --split-ops --spread --tls' ;;
-    'shard') words='--help list merge move recover split transfer' ;;
+    'shard') words='--help list merge move recover split transfer unpin' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
     'shard merge') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
-    'shard move') words='--cacert --cert --endpoint --force --from --help --json --key --no-wait --password --password-file --shard --tls --to' ;;
-    'shard transfer') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --to' ;;
+    'shard move') words='--cacert --cert --endpoint --force --from --help --json --key --no-wait --password --password-file --pin --shard --tls --to' ;;
+    'shard transfer') words='--cacert --cert --endpoint --help --json --key --password --password-file --pin --shard --tls --to' ;;
+    'shard unpin') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
     'shard recover') words='--cacert --cert --dry-run --endpoint --force --help --json --key --password --password-file --shard --tls --yes' ;;
     'recover') words='--data-dir --engine --help --yes' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls' ;;

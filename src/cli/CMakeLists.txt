@@ -85,7 +85,7 @@ ostraka_module(
     internal/stream_follower.h
     internal/tls_flags.h
   DEPS base bench codec net node protocol/engines rdb server tls
-  TESTS bench_command_test.cc command_translation_test.cc
+  TESTS bench_command_test.cc command_translation_test.cc placement_summary_test.cc
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   PUBLIC_EXTERNAL CLI11::CLI11)
 

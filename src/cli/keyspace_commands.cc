@@ -225,14 +225,14 @@ class ShardCommand final : public Command {
     app->footer(std::string(kExitCodes) +
                 "Examples:\n  ostraka shard list\n  ostraka shard split 7\n"
                 "  ostraka shard move 7 --from n1 --to n4\n  ostraka shard transfer 7 --to n2\n"
-                "  ostraka shard recover --dry-run");
+                "  ostraka shard unpin 7\n  ostraka shard recover --dry-run");
     return app;
   }
   int run() override {
     if (list_->parsed()) {
       return show_list(endpoint_, "shards",
                        {"id", "keyspace", "range", "epoch", "leader", "copies", "operations",
-                        "bytes", "hot_key", "doing"},
+                        "bytes", "hot_key", "pinned", "doing"},
                        [this](const Json& row) { return is_asked_for(row); });
     }
     if (moves_.parsed()) {

@@ -179,10 +179,7 @@ class NodeCommand final : public Command {
       return kExitOk;
     }
     if (cell(*node, "irreplaceable") == copies) {
-      complain(
-          fmt::format("no other node is free for the copies of {0}: they leave when one joins; "
-                      "'ostraka node undrain {0}' takes the order back",
-                      name_));
+      complain(why_copies_stay(*node));
       return kExitFailed;
     }
     return std::nullopt;

@@ -92,6 +92,33 @@ TEST_F(PlacingTest, ANodeWhoseDiskIsFullGetsNothing) {
   EXPECT_EQ(pieces((full + 1) % 3).size() + pieces((full + 2) % 3).size(), 6U);
 }
 
+TEST_F(PlacingTest, WhereTheOnlyFreeNodeIsFullThatIsSaid) {
+  start_cluster();
+  create_slots(R"("shards":1)");
+  join(3);
+  sim_ports::SimDisk& disk = *machines_[3]->disk;
+  disk.set_capacity(disk.used_bytes());
+  pass(Duration::seconds(3));
+  change("n2", R"("draining":true)");
+  const std::string nodes = ask(0, "GET", "nodes");
+  EXPECT_THAT(nodes, HasSubstr(R"("draining":true,"labels":{},"irreplaceable":1,)"
+                               R"("no_room":"the disk of n4 is too full)"));
+  EXPECT_THAT(nodes, HasSubstr("no node is free for a copy of 1 shard: the disk of n4"));
+}
+
+TEST_F(PlacingTest, ASplitWithoutAPlaceHalvesTheLoad) {
+  start_cluster();
+  create(R"("name":"o","database":17,"partition":"range","replicas":1,"split_ops":0)");
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr("'at' must say where"));
+  const std::size_t holder = who_leads();
+  for (int i = 0; i < 4'500; ++i) {  // every 64th is looked at
+    ASSERT_TRUE(add(holder, 17, i % 9 < 4 ? "a" : i % 9 < 7 ? "m" : "z", 1).has_value());
+  }
+  pass(Duration::seconds(2));
+  EXPECT_THAT(post(0, "shard/split", R"({"shard":2})"), HasSubstr(R"("new":3)"));
+  EXPECT_TRUE(run_until([this] { return ask(0, "GET", "shards").contains("[m, end)"); }));
+}
+
 TEST_F(PlacingTest, CopyingKeepsToItsRate) {
   for (std::size_t i = 0; i < 3; ++i) {
     Options options = member();
@@ -110,6 +137,7 @@ TEST_F(PlacingTest, CopyingKeepsToItsRate) {
   pass(Duration::milliseconds(2'800));
   EXPECT_EQ(store(holder).status().snapshots_sent, 0U);
   EXPECT_THAT(ask(0, "GET", "shards"), HasSubstr("copied to n"));
+  EXPECT_THAT(ask(0, "GET", "nodes"), HasSubstr(R"("copying":1)"));
   pass(Duration::milliseconds(500));
   EXPECT_EQ(store(holder).status().snapshots_sent, 1U);
 }

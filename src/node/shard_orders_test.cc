@@ -62,6 +62,29 @@ class ShardOrdersTest : public KeyspacesTest {
                                             [](const base::Status&) {});
     ASSERT_TRUE(run_until([&] { return leader() == next; }));
   }
+  // Rests end by the log time of the home shard, which follows the clocks when it is written to.
+  void skip_two_hours() {
+    const base::WallTime before = replica(0)->log_time_now();
+    for (const auto& machine : machines_) {
+      machine->clock.jump_wall(Duration::seconds(7'200));
+    }
+    for (int i = 0; i < 5; ++i) {
+      value_of(0, "time");
+      run_until([] { return false; }, Duration::seconds(1));
+    }
+    ASSERT_GT(replica(0)->log_time_now().as_milliseconds(), before.as_milliseconds() + 3'700'000);
+    run_until([] { return false; }, Duration::seconds(5));
+  }
+  void label(std::size_t index, const std::string& labels) {
+    ASSERT_TRUE(says(
+        post(0, "node/change", R"({"name":")" + name(index) + R"(","labels":{)" + labels + "}}"),
+        " 200 "));
+  }
+  std::string transfer(std::size_t to, const std::string& more = {}) {
+    return post(0, "shard/transfer", R"({"shard":2,"to":")" + name(to) + "\"" + more + "}");
+  }
+  std::string unpin() { return post(0, "shard/unpin", R"({"shard":2})"); }
+  bool is_pinned() { return says(ask(0, "GET", "shards"), R"("pinned":true)"); }
   static bool says(const std::string& answer, const std::string& part) {
     return answer.find(part) != std::string::npos;
   }
@@ -142,6 +165,69 @@ TEST_F(ShardOrdersTest, TheLeadershipGoesWhereItIsWantedAndStays) {
   run_until([] { return false; }, Duration::seconds(30));
   EXPECT_EQ(leads(), to);
   EXPECT_TRUE(says(post(0, "shard/transfer", R"({"shard":2,"to":"n4"})"), "'n4' has no copy"));
+}
+
+TEST_F(ShardOrdersTest, WithoutAPinWhatWasPlacedByHandStaysForAnHour) {
+  start_four();
+  label(1, R"("host":"m2")");
+  label(3, R"("host":"m2")");
+  ASSERT_TRUE(says(move(0, 3, R"(,"force":true)"), " 200 "));
+  ASSERT_TRUE(says(move_until_over(0, 3), R"("state":"done")"));
+  EXPECT_TRUE(says(ask(0, "GET", "nodes"), "orders: shard 2 has two copies with the same host"));
+  EXPECT_FALSE(is_pinned());
+  EXPECT_TRUE(says(unpin(), "shard 2 is not pinned"));
+  skip_two_hours();
+  EXPECT_TRUE(run_until([this] { return !says(ask(0, "GET", "nodes"), "the same host"); }));
+}
+
+TEST_F(ShardOrdersTest, PinnedCopiesStayUntilTheyAreUnpinned) {
+  start_four();
+  label(1, R"("host":"m2")");
+  label(3, R"("host":"m2")");
+  ASSERT_TRUE(says(move(0, 3, R"(,"force":true,"pin":true)"), R"("pin":true)"));
+  change_home_leader();
+  ASSERT_TRUE(says(move_until_over(0, 3), R"("state":"done")"));
+  skip_two_hours();
+  EXPECT_TRUE(is_pinned());
+  EXPECT_TRUE(pieces(0).empty());
+  EXPECT_TRUE(says(unpin(), " 200 "));
+  EXPECT_FALSE(is_pinned());
+  EXPECT_TRUE(run_until([this] { return copy(0) != nullptr; }));
+}
+
+TEST_F(ShardOrdersTest, APinnedLeaderLeadsAgainAndADrainStillMovesIt) {
+  start_four();
+  const std::size_t first = leads();
+  const std::size_t second = (first + 1) % 3;
+  ASSERT_TRUE(says(transfer(first, R"(,"pin":true)"), R"("pin":true)"));  // as it is
+  ASSERT_TRUE(says(transfer(second), R"("pin":true)"));                   // the pin goes along
+  skip_two_hours();
+  copy(second)->transfer_leadership(machines_[first]->node->id(), [](const base::Status&) {});
+  ASSERT_TRUE(run_until([&] { return leads() == first; }));
+  EXPECT_TRUE(run_until([&] { return leads() == second; }));
+  post(0, "node/change", R"({"name":")" + name(second) + R"(","draining":true})");
+  EXPECT_TRUE(run_until([&] { return pieces(second).empty(); }));
+  EXPECT_TRUE(is_pinned());
+}
+
+TEST_F(ShardOrdersTest, APinStaysWithTheLowerPartOfASplitAndForbidsAMerge) {
+  start_four();
+  ASSERT_TRUE(says(transfer(leads(), R"(,"pin":true)"), " 200 "));
+  ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));
+  ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"("pinned":false)"); }));
+  EXPECT_TRUE(says(ask(0, "GET", "shards"), R"("pinned":true,"doing":""},{"id":3)"));
+  EXPECT_TRUE(says(post(0, "shard/merge", R"({"shard":2})"), "'ostraka shard unpin 2' first"));
+  EXPECT_TRUE(says(unpin(), " 200 "));
+  EXPECT_TRUE(says(post(0, "shard/merge", R"({"shard":2})"), " 200 "));
+}
+
+TEST_F(ShardOrdersTest, AMoveThatFailsPinsNothing) {
+  start_four();
+  const std::size_t from = (leads() + 1) % 3;
+  ASSERT_TRUE(says(move(from, 3, R"(,"pin":true)"), " 200 "));
+  machines_[3]->crash();
+  EXPECT_TRUE(says(move_until_over(from, 3), R"("state":"failed")"));
+  EXPECT_FALSE(is_pinned());
 }
 
 TEST_F(ShardOrdersTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {

@@ -6,6 +6,7 @@
 #include <cmath>
 #include <cstdint>
 #include <iterator>
+#include <set>
 
 namespace ostraka::placement {
 namespace {
@@ -35,7 +36,116 @@ std::string many(std::size_t count, const char* what) {
   return std::to_string(count) + " " + what + (count == 1 ? "" : "s");
 }
 
+// "2", "2 and 3", "2, 3, 4, 5, 6, 7, 8, 9 and 40 more"
+std::string listed(std::vector<std::string> items) {
+  constexpr std::size_t kNamed = 8;
+  if (const std::size_t count = items.size(); count > kNamed + 1) {
+    items.resize(kNamed);
+    items.push_back(std::to_string(count - kNamed) + " more");
+  }
+  std::string text;
+  for (std::size_t i = 0; i < items.size(); ++i) {
+    text += (i == 0 ? "" : i + 1 == items.size() ? " and " : ", ") + items[i];
+  }
+  return text;
+}
+
+bool share(const Places& places, std::size_t label) {
+  std::vector<std::uint32_t> values;
+  std::ranges::transform(places, std::back_inserter(values),
+                         [label](const Place* place) { return place->domains[label]; });
+  std::ranges::sort(values);
+  return std::ranges::adjacent_find(values) != values.end();
+}
+
+Places voting_places(const ShardPicture& shard, Cluster& cluster) {
+  Places places;
+  for (const ReplicaPicture& replica : shard.replicas) {
+    if (replica.voter) {
+      places.push_back(&cluster.at(replica.node));
+    }
+  }
+  return places;
+}
+
+void add_lack_of_room(const Picture& picture, Cluster& cluster, const Policy& policy,
+                      const NodeNames& names, std::vector<Shortcoming>& all) {
+  std::size_t shards = 0;
+  std::set<model::NodeId> full;
+  for (const ShardPicture& shard : picture.shards) {
+    if (shard.keyspace != policy.keyspace->id) {
+      continue;
+    }
+    const auto staying = static_cast<std::size_t>(
+        std::ranges::count_if(voting_places(shard, cluster), &Place::stays));
+    const Room room = room_for(shard, policy.voters - std::min(staying, policy.voters), picture);
+    shards += room.too_full.empty() ? 0 : 1;
+    full.insert(room.too_full.begin(), room.too_full.end());
+  }
+  if (shards > 0) {
+    all.push_back({Lack::room, policy.keyspace->id,
+                   policy.keyspace->name + ": no node is free for a copy of " +
+                       many(shards, "shard") + ": " +
+                       too_full_text({full.begin(), full.end()}, names)});
+  }
+}
+
+void add_shared(const Picture& picture, Cluster& cluster, const Policy& policy, std::size_t label,
+                std::vector<Shortcoming>& all) {
+  std::vector<std::string> shards;
+  for (const ShardPicture& shard : picture.shards) {
+    if (shard.keyspace != policy.keyspace->id) {
+      continue;
+    }
+    Places voters = voting_places(shard, cluster);
+    // An even number votes while one takes the place of another, often of its own zone.
+    const bool is_changing = voters.size() % 2 == 0;
+    std::erase_if(voters, [](const Place* place) { return place->node->given_up; });
+    if (!is_changing && share(voters, label)) {
+      shards.push_back(std::to_string(shard.id.value()));
+    }
+  }
+  if (!shards.empty()) {
+    const bool is_one = shards.size() == 1;
+    all.push_back({Lack::shared, policy.keyspace->id,
+                   policy.keyspace->name + (is_one ? ": shard " : ": shards ") + listed(shards) +
+                       (is_one ? " has" : " have") + " two copies with the same " +
+                       cluster.label(label)});
+  }
+}
+
 }  // namespace
+
+Room room_for(const ShardPicture& shard, std::size_t copies, const Picture& picture) {
+  Room room;
+  for (auto node = picture.nodes.begin(); node != picture.nodes.end() && copies > 0; ++node) {
+    // Without the bytes that are under way: nobody is told to give up for what passes.
+    Place place;
+    place.node = &*node;
+    const auto copy = std::ranges::find(shard.replicas, node->id, &ReplicaPicture::node);
+    const bool has_one = copy != shard.replicas.end();
+    if (!place.stays() || (has_one && copy->voter)) {
+      continue;
+    }
+    if (has_one || !place.is_full(shard.bytes)) {
+      --copies;
+    } else {
+      room.too_full.push_back(node->id);
+    }
+  }
+  return copies == 0 ? Room{.is_there = true, .too_full = {}} : room;
+}
+
+std::string too_full_text(const std::vector<model::NodeId>& nodes, const NodeNames& names) {
+  std::vector<std::string> items;
+  std::ranges::transform(nodes, std::back_inserter(items), [&names](model::NodeId node) {
+    return names ? names(node) : "node " + std::to_string(node.value());
+  });
+  const bool is_one = nodes.size() == 1;
+  return (is_one ? "the disk of " : "the disks of ") + listed(items) + (is_one ? " is" : " are") +
+         " too full (over " + std::to_string(std::lround(100 * kDiskFull)) +
+         " % with another copy)";
+}
 
 Overview overview(const Picture& picture) {
   Cluster cluster(picture);
@@ -56,7 +166,7 @@ Overview overview(const Picture& picture) {
   return all;
 }
 
-std::vector<Shortcoming> shortcomings(const Picture& picture) {
+std::vector<Shortcoming> shortcomings(const Picture& picture, const NodeNames& names) {
   Cluster cluster(picture);
   std::vector<Shortcoming> all;
   for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
@@ -67,18 +177,16 @@ std::vector<Shortcoming> shortcomings(const Picture& picture) {
                          " are wanted, there are " + many(cluster.staying(), "node") +
                          " for them"});
     }
+    add_lack_of_room(picture, cluster, policy, names, all);
     const Places spread =
         cluster.best_spread(policy, voters_of(std::min(policy.voters, cluster.staying())));
     for (const std::size_t label : policy.labels) {
-      std::vector<std::uint32_t> values;
-      std::ranges::transform(spread, std::back_inserter(values),
-                             [label](const Place* place) { return place->domains[label]; });
-      std::ranges::sort(values);
-      if (std::ranges::adjacent_find(values) != values.end()) {
+      if (share(spread, label)) {
         all.push_back({Lack::spread, keyspace.id,
                        keyspace.name + ": some replicas of a shard share a " +
                            cluster.label(label) + ", there are too few of them"});
       }
+      add_shared(picture, cluster, policy, label, all);
     }
   }
   return all;

@@ -6,7 +6,9 @@
 #include "model/ids.h"
 #include "placement/picture.h"
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -32,6 +34,8 @@ struct Overview {
 enum class Lack : std::uint8_t {
   nodes,   // fewer than the keyspace wants replicas
   spread,  // two replicas of each shard share the value of a label
+  room,    // shards need copies, and the nodes that could have them are too full
+  shared,  // two replicas of these shards share the value of a label now, avoidable or not
 };
 
 struct Shortcoming {
@@ -41,7 +45,23 @@ struct Shortcoming {
   friend bool operator==(const Shortcoming&, const Shortcoming&) = default;
 };
 
-// What cannot be had with the present nodes, whatever is moved.
-[[nodiscard]] std::vector<Shortcoming> shortcomings(const Picture& picture);
+// What people call a node; an empty one says "node 4".
+using NodeNames = std::function<std::string(model::NodeId)>;
+
+// What cannot be had with the present nodes, whatever is moved, and which shards are not spread.
+[[nodiscard]] std::vector<Shortcoming> shortcomings(const Picture& picture,
+                                                    const NodeNames& names = {});
+
+// Whether nodes that stay, and do not vote in a shard, can take `copies` more of it.
+struct Room {
+  bool is_there = false;
+  std::vector<model::NodeId> too_full;  // when it is not: those that lack nothing but disk
+};
+
+[[nodiscard]] Room room_for(const ShardPicture& shard, std::size_t copies, const Picture& picture);
+
+// "the disk of n4 is too full (over 85 % with another copy)". Requires a node.
+[[nodiscard]] std::string too_full_text(const std::vector<model::NodeId>& nodes,
+                                        const NodeNames& names);
 
 }  // namespace ostraka::placement

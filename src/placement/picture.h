@@ -64,8 +64,9 @@ struct ShardPicture {
   std::optional<CopyMove> ordered = {};
   bool copies_rest = false;
   bool leader_rests = false;
-  bool restless = false;  // was large or busy a while ago: not to be merged
-  bool joins = false;     // to be merged with its left neighbour whatever it is
+  model::NodeId pinned_leader = {};  // leads again whenever it can
+  bool restless = false;             // was large or busy a while ago: not to be merged
+  bool joins = false;                // to be merged with its left neighbour whatever it is
   friend bool operator==(const ShardPicture&, const ShardPicture&) = default;
 };
 

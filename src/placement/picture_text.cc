@@ -84,6 +84,9 @@ void print_shard(const ShardPicture& shard, std::string& out) {
   }
   out += shard.copies_rest ? " @copies-rest" : "";
   out += shard.leader_rests ? " @leader-rests" : "";
+  if (!shard.pinned_leader.is_none()) {
+    out += " @pinned-leader=" + std::to_string(shard.pinned_leader.value());
+  }
   out += "\n";
 }
 
@@ -236,6 +239,7 @@ bool set(ShardPicture& shard, std::string_view name, std::string_view value) {
            read_id(value.substr(std::min(slash + 1, value.size())), move.to);
   }
   return (name == "@at" && read_id(value, shard.configuration)) ||
+         (name == "@pinned-leader" && read_id(value, shard.pinned_leader)) ||
          (name == "@bytes" && read(value, shard.bytes)) ||
          (name == "@reads" && read(value, shard.reads)) ||
          (name == "@writes" && read(value, shard.writes)) ||

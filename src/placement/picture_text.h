@@ -8,6 +8,7 @@
 //                               3-: a voter that is behind; 3!: one that is not fit to lead
 //     @at=12 @bytes=1000 @reads=5 @writes=2.5 @changing @split=6d
 //     @move=2/5 @copies-rest @leader-rests      ordered and placed by hand
+//     @pinned-leader=2
 //   balancing
 //
 // A shard's attributes may also stand on the lines below it. Names and values have bytes that are

@@ -36,6 +36,15 @@ bool is_to_be_cut(const ShardPicture& shard, const model::KeyspaceRecord& keyspa
            shard.reads + shard.writes > static_cast<double>(keyspace.split_ops)));
 }
 
+// Of a shard whose voters are all there.
+bool goes_back_to_its_leader(const ShardPicture& shard) {
+  if (shard.pinned_leader.is_none() || shard.pinned_leader == shard.leader) {
+    return false;
+  }
+  const auto copy = std::ranges::find(shard.replicas, shard.pinned_leader, &ReplicaPicture::node);
+  return copy != shard.replicas.end() && copy->voter && copy->fit;
+}
+
 class Planner {
  public:
   Planner(const Picture& picture, const Limits& limits)
@@ -145,6 +154,10 @@ class Planner {
     if (limits_.split && is_to_be_cut(shard, *policy.keyspace)) {
       Step step = step_for(shard, StepKind::split, "it is large or busy");
       step.position = *shard.split_at;
+      change(shard, std::move(step));
+    } else if (goes_back_to_its_leader(shard)) {
+      Step step = step_for(shard, StepKind::transfer, "it is pinned there");
+      step.node = shard.pinned_leader;
       change(shard, std::move(step));
     } else if (const Place* to = shard.leader_rests ? nullptr
                                                     : balance_.better_leader(shard, policy, voters,

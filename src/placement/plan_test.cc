@@ -169,6 +169,15 @@ TEST(Plan, WhatAnOperatorMovesIsMovedSafelyAndStays) {
   EXPECT_EQ(cluster.harm(), "");
 }
 
+TEST(Plan, OfManyShardsOnOneHostTheFirstAreNamed) {
+  Picture picture = new_cluster(3, 30, orders(3));
+  picture.nodes[0].labels["host"] = picture.nodes[1].labels["host"] = "m1";
+  const std::vector<Shortcoming> all = shortcomings(picture);
+  ASSERT_EQ(all.size(), 2U);
+  EXPECT_EQ(all.back().text,
+            "orders: shards 2, 3, 4, 5, 6, 7, 8, 9 and 22 more have two copies with the same host");
+}
+
 TEST(Plan, APlannerThatRemovesFirstIsCaught) {
   Rehearsal cluster(new_cluster(5, 30, orders(3)), kSpeed);
   lose(cluster, 2);

@@ -42,7 +42,8 @@ TEST_P(Recorded, IsPlannedAsBefore) {
 INSTANTIATE_TEST_SUITE_P(, Recorded,
                          ::testing::Values("lost_nodes", "no_free_node", "node_is_back",
                                            "drained_node", "preferred_leaders", "two_zones",
-                                           "large_and_small", "moved_by_hand"),
+                                           "large_and_small", "moved_by_hand", "full_disks",
+                                           "busy_processor", "one_host", "pinned"),
                          [](const auto& info) { return std::string(info.param); });
 
 }  // namespace

@@ -36,23 +36,31 @@ def load(node, database, next_command):
     assert not errors, errors[:3]
 
 
-def loads(node):
-    return [row["operations"] for row in json.loads(node.get("/admin/nodes")[1])["nodes"]]
+def loads(node, figure="operations"):
+    return [row.get(figure, 0) for row in json.loads(node.get("/admin/nodes")[1])["nodes"]]
 
 
 def check_spread(node, name, database, next_command, share_max=0.7):
     """At first one node has all of the load; in the end none has more than `share_max`."""
     ostraka(node, "keyspace", "create", name, "--db", str(database), "--partition", "range",
             "--split-ops", str(SPLIT_OPS))
+    kind = "writes" if next_command()[0] == "SET" else "reads"
     with load(node, database, next_command):
         wait_until(lambda: len({shard["leader"] for shard in shards(node, name)} - {None}) == 3,
                    60, f"{name} is led by all nodes")
         wait_until(lambda: 0 < max(now := loads(node)) <= share_max * sum(now), 60,
                    f"the load of {name} is spread")
+        wait_until(lambda: max(loads(node, kind)) > 0 and max(loads(node, "processor_percent")) > 0,
+                   60, f"the nodes tell of {kind} and their processors")
         print(f"{name}: commands a second by node: {loads(node)}")
     listed = ostraka(node, "shard", "list", "--keyspace", name)
     ostraka(node, "keyspace", "drop", name, "--yes")
     return listed
+
+
+def do_all_report(node):
+    return all(min(loads(node, figure)) > 0
+               for figure in ("memory_bytes", "disk_used_bytes", "disk_free_bytes", "sent_bytes"))
 
 
 def check_hot_key(node, rng):
@@ -61,6 +69,7 @@ def check_hot_key(node, rng):
     with load(node, 20, lambda: ("GET", "famous\n" if rng.random() < 0.98 else rng.random())):
         wait_until(lambda: any(shard["hot_key"] for shard in shards(node, "one")), 60, "a hot key")
         assert "famous\\x0a" in ostraka(node, "shard", "list")
+        wait_until(lambda: do_all_report(node), 60, "each node tells what it uses")
         assert "PROCESSOR" in ostraka(node, "node", "list", "--load").upper()
         assert len(shards(node, "one")) == 1
     assert "no other node is free" in ostraka(node, "node", "remove", "n3", code=1)

@@ -85,10 +85,11 @@ def check_moves(cluster):
     ostraka(first, "shard", "transfer", number, "--to", leader)
     ostraka(first, "shard", "transfer", number, "--to", heir)
     # The node that leads has to hand over first.
-    said = ostraka(first, "shard", "move", number, "--from", heir, "--to", others[0])
+    said = ostraka(first, "shard", "move", number, "--from", heir, "--to", others[0], "--pin")
     assert f"is on {others[0]} now" in said, said
     wait_until(lambda: set(shards(first, "orders")[0]["copies"]) ==
                set(shard["copies"]) - {heir} | {others[0]}, 10, "the list says where it is")
+    assert "unpinned" in ostraka(first, "shard", "unpin", number)
     assert "already" in ostraka(first, "shard", "move", number, "--from", leader, "--to",
                                 others[0], code=REFUSED)
     assert "no node is named 'n9'" in ostraka(first, "shard", "transfer", number, "--to", "n9",

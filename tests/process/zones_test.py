@@ -20,6 +20,23 @@ def wait_for_status(node, words):
     wait_until(lambda: words in ostraka(node, "status"), 60, f"status says '{words}'")
 
 
+def check_pin(node, number):
+    ostraka(node, "shard", "transfer", number, "--to", "n2", "--pin")
+    assert [row["pinned"] for row in shards(node, "orders")] == [True, False]
+    assert " yes " in ostraka(node, "shard", "list")
+    ostraka(node, "shard", "unpin", number)
+    assert "not pinned" in ostraka(node, "shard", "unpin", number, code=REFUSED)
+    wait_until(lambda: is_placed(node, 2), 60, "it is led from a again")
+
+
+def check_expiry_is_counted(node):
+    with node.client() as client:
+        client.call("SELECT", 17)
+        client.call("SET", "brief", 1, "PX", 1)
+        wait_until(lambda: b"expired_keys:1\r" in client.call("INFO", "stats"), 20,
+                   "INFO counts what expires in a keyspace")
+
+
 def main():
     with Cluster(4, flags=["--dead-after", "3"]) as cluster:
         for node in cluster.nodes:
@@ -39,6 +56,8 @@ def main():
         ostraka(first, "shard", "split", number, "--at", "m")
         wait_until(lambda: is_placed(first, 2), 60, "so are both parts")
         ostraka(first, "shard", "split", number, "--at", "x", code=REFUSED)
+        check_expiry_is_counted(first)
+        check_pin(first, number)
 
         assert "furthest from even" in ostraka(first, "status")
         cluster.node("n2").kill()
@@ -46,6 +65,7 @@ def main():
         wait_for_status(first, "some replicas of a shard share a zone")
         wait_until(lambda: [sorted(row["copies"]) for row in shards(first, "orders")] ==
                    [["n1", "n3", "n4"]] * 2, 60, "two in one zone are better than one too few")
+        wait_for_status(first, "shards 2 and 3 have two copies with the same zone")
         ostraka(first, "keyspace", "alter", "orders", "--replicas", "5")
         wait_for_status(first, "5 replicas are wanted, there are 3 nodes")
 

@@ -35,4 +35,14 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
   return text + "\n";
 }
 
+std::string why_copies_stay(const nlohmann::ordered_json& node) {
+  return fmt::format(
+      "no other node is free for the copies of {0}: {1}; 'ostraka node undrain {0}' takes the "
+      "order back",
+      cell(node, "name"),
+      node.contains("no_room")
+          ? cell(node, "no_room") + "; they leave when a node has room or one joins"
+          : "they leave when one joins");
+}
+
 }  // namespace ostraka::cli

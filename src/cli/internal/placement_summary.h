@@ -10,4 +10,7 @@ namespace ostraka::cli {
 // Lines from the answer of /admin/nodes; none when there are no keyspaces.
 [[nodiscard]] std::string placement_summary(const nlohmann::ordered_json& answer);
 
+// Why the copies of a drained node stay, and what helps. `node`: its row in that answer.
+[[nodiscard]] std::string why_copies_stay(const nlohmann::ordered_json& node);
+
 }  // namespace ostraka::cli

@@ -52,20 +52,23 @@ bool passes_with_a_transfer(std::string_view error) {
 void ShardMoves::declare(CLI::App& shard) {
   move_ = shard.add_subcommand("move", "Move a copy from one node to another while it serves");
   transfer_ = shard.add_subcommand("transfer", "Let another node lead that has a copy");
-  for (CLI::App* each : {move_, transfer_}) {
+  unpin_ = shard.add_subcommand("unpin", "Let the cluster place a pinned shard again");
+  for (CLI::App* each : {move_, transfer_, unpin_}) {
     each->add_option("shard,--shard", shard_, "Its number")->required();
   }
   move_->add_option("--from", from_, "Node that has a copy and gives it up")->required();
   for (CLI::App* each : {move_, transfer_}) {
     each->add_option("--to", to_, each == move_ ? "Node that has none and gets it" : "Node")
         ->required();
+    each->add_flag("--pin", pin_,
+                   "Its copies and its leader stay until 'ostraka shard unpin', not for an hour");
   }
   move_->add_flag("--force", force_,
                   "Also to a node that shares its host, or another label that keeps copies apart, "
                   "with another copy");
   move_->add_flag("--no-wait", no_wait_,
                   "Only give the order; 'ostraka shard list' shows the rest");
-  for (CLI::App* each : {move_, transfer_}) {
+  for (CLI::App* each : {move_, transfer_, unpin_}) {
     endpoint_.declare(*each);
   }
   move_->footer(
@@ -78,13 +81,38 @@ void ShardMoves::declare(CLI::App& shard) {
   transfer_->footer(
       "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
       "Example: ostraka shard transfer 7 --to n2");
+  unpin_->footer(
+      "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
+      "Example: ostraka shard unpin 7");
 }
 
 int ShardMoves::run() {
   if (move_->parsed()) {
     return move();
   }
-  return transfer();
+  return transfer_->parsed() ? transfer() : unpin();
+}
+
+int ShardMoves::unpin() {
+  Json answer;
+  const int code =
+      ask(endpoint_,
+          {.method = "POST", .path = "/admin/shard/unpin", .body = to_body({{"shard", shard_}})},
+          answer);
+  if (code == kExitOk) {
+    fmt::print("{}\n",
+               endpoint_.json ? answer.dump() : fmt::format("shard {} is unpinned", shard_));
+  }
+  return code;
+}
+
+// An older program takes the order and overlooks the pin.
+bool ShardMoves::misses_pin(const Json& answer) const {
+  const bool misses = pin_ && cell(answer, "pin") != "yes";
+  if (misses) {
+    complain("the order is taken, but without a pin: upgrade the leader of databases 0 to 15");
+  }
+  return misses;
 }
 
 // One that is under way, as the cluster's own to spread the leaders, is over in a moment.
@@ -96,9 +124,10 @@ int ShardMoves::transfer() {
     if (!is_first) {
       std::this_thread::sleep_for(kLook);
     }
-    answer = ask_quietly(endpoint_, {.method = "POST",
-                                     .path = "/admin/shard/transfer",
-                                     .body = to_body({{"shard", shard_}, {"to", to_}})});
+    answer =
+        ask_quietly(endpoint_, {.method = "POST",
+                                .path = "/admin/shard/transfer",
+                                .body = to_body({{"shard", shard_}, {"to", to_}, {"pin", pin_}})});
     const std::string error = cell(answer.json, "error");
     is_done_anyway = !is_first && error == "already_exists";  // the other one went there as well
     if (answer.code == kExitOk || !passes_with_a_transfer(error) ||
@@ -110,18 +139,24 @@ int ShardMoves::transfer() {
     complain(answer.complaint);
     return answer.code;
   }
+  if (misses_pin(answer.json)) {
+    return kExitFailed;
+  }
   const Json done{{"shard", shard_}, {"leader", to_}};
   fmt::print("{}\n", endpoint_.json ? done.dump() : fmt::format("shard {}: {} leads", shard_, to_));
   return kExitOk;
 }
 
 int ShardMoves::move() {
-  Json body{{"shard", shard_}, {"from", from_}, {"to", to_}, {"force", force_}};
+  Json body{{"shard", shard_}, {"from", from_}, {"to", to_}, {"force", force_}, {"pin", pin_}};
   Json answer;
   const int code = ask(
       endpoint_, {.method = "POST", .path = "/admin/shard/move", .body = to_body(body)}, answer);
   if (code != kExitOk) {
     return code;
+  }
+  if (misses_pin(answer)) {
+    return kExitFailed;
   }
   if (no_wait_) {
     fmt::print("{}\n", endpoint_.json ? answer.dump()

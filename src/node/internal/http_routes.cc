@@ -115,7 +115,7 @@ void add_keyspace_routes(gateway::http::Server& server, NodeContext& node) {
         Route{"POST", "keyspace/create"}, Route{"POST", "keyspace/drop"},
         Route{"POST", "keyspace/show"}, Route{"POST", "keyspace/alter"},
         Route{"POST", "node/change"}, Route{"POST", "shard/split"}, Route{"POST", "shard/merge"},
-        Route{"POST", "shard/move"}, Route{"POST", "shard/transfer"},
+        Route{"POST", "shard/move"}, Route{"POST", "shard/transfer"}, Route{"POST", "shard/unpin"},
         Route{"POST", "shard/recover"}}) {
     server.route(
         route.method, std::string("/admin/") + route.what,

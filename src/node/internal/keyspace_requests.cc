@@ -75,6 +75,7 @@ void KeyspaceRequests::handle(const std::string& what, const std::string& body, 
       {"shard/merge", &KeyspaceRequests::merge},
       {"shard/move", &KeyspaceRequests::move},
       {"shard/transfer", &KeyspaceRequests::transfer},
+      {"shard/unpin", &KeyspaceRequests::unpin},
       {"shard/recover", &KeyspaceRequests::recover},
   };
   const auto handler = kHandlers.find(what);
@@ -262,7 +263,8 @@ void KeyspaceRequests::alter(const std::string& body, ReadDirectory now, OnReply
   DirectoryChange change;
   change.put(*keyspace);
   Json answer = definition_of(*keyspace);
-  answer["shortcomings"] = shortcomings_of(*keyspace, parts_.controller.picture_of(now.directory));
+  answer["shortcomings"] = shortcomings_of(*keyspace, parts_.controller.picture_of(now.directory),
+                                           [this](model::NodeId node) { return name_of(node); });
   parts_.directory.change(
       now, change,
       [text = to_text(answer), done = std::move(on_reply)](base::Status status) mutable {

@@ -40,7 +40,7 @@ class KeyspaceRequests {
 
   // `what`: keyspaces, shards, nodes, keyspace/create, keyspace/drop, keyspace/show,
   // keyspace/alter, node/change,
-  // shard/split, shard/merge, shard/move, shard/transfer, shard/recover.
+  // shard/split, shard/merge, shard/move, shard/transfer, shard/unpin, shard/recover.
   // `body` and the answer are JSON. Requires that this node leads the home shard.
   void handle(const std::string& what, const std::string& body, OnReply on_reply);
   void stop();
@@ -68,6 +68,7 @@ class KeyspaceRequests {
   void move(const std::string& body, ReadDirectory now, OnReply on_reply);
   void recover(const std::string& body, ReadDirectory now, OnReply on_reply);
   void transfer(const std::string& body, ReadDirectory now, OnReply on_reply);
+  void unpin(const std::string& body, ReadDirectory now, OnReply on_reply);
   void keep_leader(const std::string& body, ReadDirectory now, OnReply on_reply);
   [[nodiscard]] base::Status check_orders() const;
   void write(const DirectoryChange& change, const ReadDirectory& now, std::string answer,

@@ -122,9 +122,10 @@ std::vector<std::string> troubles_of(const placement::ShardPicture& shard,
 }
 
 std::vector<std::string> shortcomings_of(const model::KeyspaceRecord& keyspace,
-                                         const placement::Picture& picture) {
+                                         const placement::Picture& picture,
+                                         const NameOfNode& name_of) {
   std::vector<std::string> texts;
-  for (const placement::Shortcoming& lack : placement::shortcomings(picture)) {
+  for (const placement::Shortcoming& lack : placement::shortcomings(picture, name_of)) {
     if (lack.keyspace == keyspace.id) {
       texts.push_back(lack.text);
     }
@@ -167,7 +168,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
   view["bytes"] = bytes;
   view["operations"] = operations;
   view["shards"] = std::move(shards);
-  view["shortcomings"] = shortcomings_of(keyspace, picture);
+  view["shortcomings"] = shortcomings_of(keyspace, picture, name_of);
   return view;
 }
 

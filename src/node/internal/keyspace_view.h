@@ -33,9 +33,10 @@ using NameOfNode = std::function<std::string(model::NodeId)>;
                                                    const placement::Picture& picture,
                                                    const NameOfNode& name_of);
 
-// What it wants and cannot have with the nodes there are.
+// What it wants and cannot have with the nodes there are, and which shards are not spread.
 [[nodiscard]] std::vector<std::string> shortcomings_of(const model::KeyspaceRecord& keyspace,
-                                                       const placement::Picture& picture);
+                                                       const placement::Picture& picture,
+                                                       const NameOfNode& name_of);
 
 // The definition, the shards with their copies, size and load, and what is wrong.
 [[nodiscard]] nlohmann::ordered_json view_of(const model::KeyspaceRecord& keyspace,

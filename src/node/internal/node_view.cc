@@ -17,7 +17,8 @@ using Json = nlohmann::ordered_json;
 
 struct Holdings {
   std::size_t copies = 0;
-  std::size_t irreplaceable = 0;  // no node is left that could take them
+  std::size_t irreplaceable = 0;     // no node is left that could take them
+  std::set<model::NodeId> too_full;  // but for their disks these could
   std::size_t leads = 0;
   double operations = 0;
 };
@@ -41,14 +42,15 @@ std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
     }
     ++all[shard.leader].leads;
     all[shard.leader].operations += shard.reads + shard.writes;
-    const bool has_room = std::ranges::any_of(picture.nodes, [&shard](const auto& node) {
-      return !node.draining && !node.given_up && !votes_in(shard, node.id);
-    });
+    const placement::Room room = placement::room_for(shard, 1, picture);
     // An even number votes while one takes the place of another.
     const bool is_changing =
         std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter) % 2 == 0;
     for (const placement::ReplicaPicture& copy : shard.replicas) {
-      all[copy.node].irreplaceable += copy.voter && !has_room && !is_changing ? 1 : 0;
+      if (copy.voter && !room.is_there && !is_changing) {
+        ++all[copy.node].irreplaceable;
+        all[copy.node].too_full.insert(room.too_full.begin(), room.too_full.end());
+      }
     }
   }
   return all;
@@ -69,6 +71,9 @@ void add_load(const NodeReport& report, Json& row) {
 Json view_of_nodes(const std::vector<model::Member>& members, const model::Directory& directory,
                    const placement::Picture& picture, const NodeReports& reports) {
   std::map<model::NodeId, Holdings> holdings = holdings_of(directory, picture);
+  const placement::NodeNames names = [&members](model::NodeId node) {
+    return std::ranges::find(members, node, &model::Member::id)->name;
+  };
   Json list = Json::array();
   for (std::size_t i = 0; i < members.size(); ++i) {
     const placement::NodePicture& node = picture.nodes[i];
@@ -80,13 +85,17 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
              {"draining", node.draining},
              {"labels", node.labels},
              {"irreplaceable", held.irreplaceable}};
+    if (!held.too_full.empty()) {
+      row["no_room"] =
+          placement::too_full_text({held.too_full.begin(), held.too_full.end()}, names);
+    }
     if (const NodeReport* report = reports.of(node.id)) {
       add_load(*report, row);
     }
     list.push_back(std::move(row));
   }
   Json lacks = Json::array();
-  for (const placement::Shortcoming& lack : placement::shortcomings(picture)) {
+  for (const placement::Shortcoming& lack : placement::shortcomings(picture, names)) {
     lacks.push_back(lack.text);
   }
   const placement::Overview overview = placement::overview(picture);

@@ -24,6 +24,17 @@ constexpr base::Duration kMergeLimit = base::Duration::seconds(600);
 // A target that is silent for longer ends the order.
 constexpr base::Duration kOrderPatience = base::Duration::seconds(30);
 constexpr base::Duration kChange = base::Duration::seconds(5);
+// Added to the time of an order that pins. A program that knows no pins reads a rest that begins in
+// a hundred million years and keeps it, so they need no cluster version.
+constexpr std::int64_t kPinned = std::int64_t{1} << 62;
+
+bool pins(const model::OrderRecord& order) { return order.since.as_milliseconds() >= kPinned; }
+
+model::OrderRecord with_pin(model::OrderRecord order, bool pin) {
+  const std::int64_t since = order.since.as_milliseconds() - (pins(order) ? kPinned : 0);
+  order.since = base::WallTime::from_milliseconds(since + (pin ? kPinned : 0));
+  return order;
+}
 
 Json parse(const std::string& body) { return parse_flat(body); }
 
@@ -43,8 +54,8 @@ bool votes(const ShardPicture& shard, model::NodeId node) {
 }
 
 const model::OrderRecord* find_order(const model::Directory& directory, model::OrderId id) {
-  const auto at = std::ranges::find(directory.orders, id, &model::OrderRecord::id);
-  return at == directory.orders.end() ? nullptr : &*at;
+  const auto at = std::ranges::lower_bound(directory.orders, id, {}, &model::OrderRecord::id);
+  return at == directory.orders.end() || at->id != id ? nullptr : &*at;
 }
 
 // Of a move that is not over, by what is there.
@@ -53,22 +64,26 @@ const char* stage_of(const model::OrderRecord& order, const ShardPicture& shard)
   return copy == nullptr ? "waiting" : copy->voter || copy->caught_up ? "voting" : "copying";
 }
 
-base::Result<const ShardPicture*> shard_in(const std::string& body, const Picture& picture) {
+base::Result<model::ShardId> shard_id_in(const std::string& body) {
   const Json json = parse(body);
   const auto id = json.is_object() ? json.find("shard") : json.end();
   if (!json.is_object() || id == json.end() || !id->is_number_unsigned()) {
     return base::fail(base::ErrorCode::invalid_argument, "'shard' must be the number of a shard");
   }
-  const auto at = std::ranges::find(picture.shards, model::ShardId(id->get<std::uint64_t>()),
-                                    &ShardPicture::id);
+  return model::ShardId(id->get<std::uint64_t>());
+}
+
+base::Result<const ShardPicture*> shard_in(const std::string& body, const Picture& picture) {
+  OSTRAKA_ASSIGN(const model::ShardId id, shard_id_in(body));
+  const auto at = std::ranges::find(picture.shards, id, &ShardPicture::id);
   if (at == picture.shards.end()) {
     return base::fail(
         base::ErrorCode::not_found,
-        fmt::format("there is no shard {}: 'ostraka shard list' shows them", id->dump()));
+        fmt::format("there is no shard {}: 'ostraka shard list' shows them", id.value()));
   }
   if (at->leader.is_none()) {
     return base::fail(base::ErrorCode::no_leader,
-                      fmt::format("shard {} has no leader that could do it", id->dump()));
+                      fmt::format("shard {} has no leader that could do it", id.value()));
   }
   return &*at;
 }
@@ -170,7 +185,8 @@ base::Status ShardOrders::check_spread(const ShardPicture& shard, const placemen
 
 base::Duration ShardOrders::age_of(const model::OrderRecord& order) const {
   const base::WallTime now = store_.find(model::kHomeShard)->log_time_now();
-  return base::Duration::milliseconds(now.as_milliseconds() - order.since.as_milliseconds());
+  const base::WallTime since = with_pin(order, false).since;
+  return base::Duration::milliseconds(now.as_milliseconds() - since.as_milliseconds());
 }
 
 std::string ShardOrders::text_of(const model::OrderRecord& order, const ShardPicture& shard) const {
@@ -183,7 +199,8 @@ std::string ShardOrders::text_of(const model::OrderRecord& order, const ShardPic
                                                               : "failed"},
            {"text", order.reason},
            {"seconds", std::max<std::int64_t>(age_of(order).as_milliseconds(), 0) / 1000},
-           {"bytes", shard.bytes}});
+           {"bytes", shard.bytes},
+           {"pin", pins(order)}});
 }
 
 std::string ShardOrders::text_of(const model::Directory& directory, model::ShardId shard) const {
@@ -199,6 +216,37 @@ model::OrderRecord ShardOrders::order_of(model::OrderId id, model::NodeId to) co
   return {.id = id, .to = to, .since = store_.find(model::kHomeShard)->log_time_now()};
 }
 
+model::OrderRecord ShardOrders::order_to_lead(model::ShardId shard, model::NodeId to,
+                                              bool pin) const {
+  return with_pin(order_of({.shard = shard, .kind = model::OrderKind::lead}, to), pin);
+}
+
+bool ShardOrders::is_pinned(const model::Directory& directory, model::ShardId shard) {
+  const auto* lead = find_order(directory, {.shard = shard, .kind = model::OrderKind::lead});
+  return lead != nullptr && pins(*lead);
+}
+
+base::Result<DirectoryChange> ShardOrders::unpin(const std::string& body,
+                                                 const model::Directory& directory) {
+  OSTRAKA_ASSIGN(const model::ShardId shard, shard_id_in(body));
+  const auto* move = find_order(directory, {.shard = shard, .kind = model::OrderKind::move});
+  if (!is_pinned(directory, shard) && (move == nullptr || !pins(*move))) {
+    return base::fail(
+        base::ErrorCode::not_found,
+        fmt::format("shard {} is not pinned: 'ostraka shard list' shows which are", shard.value()));
+  }
+  DirectoryChange change;
+  if (const auto* lead = find_order(directory, {.shard = shard, .kind = model::OrderKind::lead})) {
+    change.remove(lead->id);
+  }
+  if (move != nullptr && move->state == model::OrderState::open) {
+    change.put(with_pin(*move, false));
+  } else if (move != nullptr) {
+    change.remove(move->id);
+  }
+  return change;
+}
+
 base::Result<ShardOrders::Answer> ShardOrders::move(const std::string& body,
                                                     const model::Directory& directory,
                                                     const Picture& picture) const {
@@ -207,13 +255,18 @@ base::Result<ShardOrders::Answer> ShardOrders::move(const std::string& body,
   OSTRAKA_ASSIGN(const model::NodeId to, node_in(body, "to"));
   const Json json = parse(body);
   const bool begun = flag_in(json, "begun");
+  const bool pin = flag_in(json, "pin");
   const model::OrderId id{.shard = shard->id, .kind = model::OrderKind::move};
   const model::OrderRecord* known = find_order(directory, id);
   const bool is_known = known != nullptr && known->from == from && known->to == to;
   if (is_known && (begun || known->state == model::OrderState::open)) {
+    if (pin && !begun) {
+      const model::OrderRecord pinning = with_pin(*known, true);
+      return Answer{.text = text_of(pinning, *shard), .order = pinning};
+    }
     return Answer{.text = text_of(*known, *shard)};
   }
-  model::OrderRecord order = order_of(id, to);
+  model::OrderRecord order = with_pin(order_of(id, to), pin && !begun);
   order.from = from;
   if (begun) {
     // It ended, and another order took its place or an hour has passed.
@@ -335,6 +388,21 @@ model::OrderRecord ShardOrders::judge(const model::OrderRecord& order, ShardPict
   return order;
 }
 
+bool ShardOrders::follow_move(const model::OrderRecord& order, const model::Directory& directory,
+                              const model::OrderRecord& now, DirectoryChange& change) {
+  if (now == order) {
+    return false;
+  }
+  watched_.erase(order.id.shard);
+  change.put(now);
+  const bool pin =
+      now.state == model::OrderState::done && pins(order) && !is_pinned(directory, order.id.shard);
+  if (pin) {
+    change.put(order_to_lead(order.id.shard, {}, true));
+  }
+  return pin;
+}
+
 void ShardOrders::follow(const model::Directory& directory, Picture& picture,
                          DirectoryChange& change) {
   any_ = false;
@@ -346,6 +414,12 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
   for (ShardPicture& shard : picture.shards) {
     shards.emplace(shard.id, &shard);
   }
+  // The shard before it, with which it would be merged, counts as well.
+  const auto meets_a_pin = [&](const ShardPicture* shard) {
+    return is_pinned(directory, shard->id) ||
+           (shard != picture.shards.data() && is_pinned(directory, (shard - 1)->id));
+  };
+  model::ShardId just_pinned;
   for (const model::OrderRecord& order : directory.orders) {
     const auto at = shards.find(order.id.shard);
     ShardPicture* shard = at == shards.end() ? nullptr : at->second;
@@ -354,14 +428,19 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
       change.remove(order.id);  // it was merged, or its keyspace dropped
       continue;
     }
+    if (shard->id == just_pinned) {
+      continue;  // its old order to lead must not take the pin with it when it ends
+    }
     if (order.id.kind == model::OrderKind::move && order.state == model::OrderState::open) {
-      const model::OrderRecord now = judge(order, *shard, picture);
-      if (now != order) {
-        watched_.erase(order.id.shard);
-        change.put(now);
+      if (follow_move(order, directory, judge(order, *shard, picture), change)) {
+        just_pinned = shard->id;
       }
       any_ = true;
-    } else if (age_of(order) > (merges ? kMergeLimit : kRest)) {
+    } else if (pins(order)) {
+      shard->copies_rest = true;
+      shard->leader_rests = true;
+      shard->pinned_leader = order.to;
+    } else if (age_of(order) > (merges ? kMergeLimit : kRest) || (merges && meets_a_pin(shard))) {
       change.remove(order.id);
     } else if (merges) {
       shard->joins = true;

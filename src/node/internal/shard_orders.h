@@ -4,7 +4,8 @@
 // Copies move by the planner's own steps, under the rules of every other move. The orders are in
 // the directory until they are over, and so is what rests for an hour after one: whoever leads the
 // home shard next goes on with them, and tells those who wait how far they are. Evenness and spread
-// do not move what rests, a lost or drained node does. Threads: one reactor.
+// do not move what rests, a lost or drained node does. A pin is a rest without end, of copies and
+// leader alike; it is kept as the shard's order to lead. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -35,15 +36,23 @@ class ShardOrders {
   // {"shard":ID, "from":NODE, "to":NODE, "force":BOOL, "begun":BOOL} orders a move, or says how far
   // it is: the answer's "state" is waiting, copying, voting, done or failed, with a "text" why.
   // `force`: though copies would share a host, or another label that keeps them apart. `begun`: the
-  // asker was told before that it was ordered, and orders nothing anew.
-  // Errors: invalid_argument, not_found, already_exists, busy, no_leader.
+  // asker was told before that it was ordered, and orders nothing anew. With "pin":true the shard
+  // is pinned when the move is done. Errors: invalid_argument, not_found, already_exists, busy,
+  // no_leader.
   [[nodiscard]] base::Result<Answer> move(const std::string& body,
                                           const model::Directory& directory,
                                           const placement::Picture& picture) const;
   // {"shard":ID, "to":NODE}: what its leader is to do. Errors: the same.
   [[nodiscard]] base::Result<ShardStep> transfer(const std::string& body,
                                                  const placement::Picture& picture) const;
-  // An order of this moment: to lead, or to merge a shard with the one before it.
+  // {"shard":ID}: ends its pin and every other rest. Errors: invalid_argument, not_found.
+  [[nodiscard]] static base::Result<DirectoryChange> unpin(const std::string& body,
+                                                           const model::Directory& directory);
+  [[nodiscard]] static bool is_pinned(const model::Directory& directory, model::ShardId shard);
+  // That `to` leads: for an hour, or with `pin` until the shard is unpinned.
+  [[nodiscard]] model::OrderRecord order_to_lead(model::ShardId shard, model::NodeId to,
+                                                 bool pin) const;
+  // An order of this moment, as to merge a shard with the one before it.
   [[nodiscard]] model::OrderRecord order_of(model::OrderId id, model::NodeId to = {}) const;
 
   // Before each plan: orders and what rests go into the picture, and what the directory has to
@@ -67,6 +76,9 @@ class ShardOrders {
   [[nodiscard]] model::OrderRecord judge(const model::OrderRecord& order,
                                          placement::ShardPicture& shard,
                                          const placement::Picture& picture);
+  // True when it has put a pin into the change.
+  [[nodiscard]] bool follow_move(const model::OrderRecord& order, const model::Directory& directory,
+                                 const model::OrderRecord& now, DirectoryChange& change);
   [[nodiscard]] base::Duration age_of(const model::OrderRecord& order) const;
   [[nodiscard]] std::string text_of(const model::OrderRecord& order,
                                     const placement::ShardPicture& shard) const;

@@ -1,5 +1,6 @@
 // The requests about single shards.
 #include "codec/position.h"
+#include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/keyspace_view.h"
@@ -61,6 +62,7 @@ void KeyspaceRequests::list_shards(const std::string& /*body*/, ReadDirectory no
                     {"operations", is_heard ? Json(heard->report.operations) : Json()},
                     {"bytes", is_heard ? Json(heard->report.bytes) : Json()},
                     {"hot_key", is_hot ? Json(printable(leader->hot_keys.at(shard.id))) : Json()},
+                    {"pinned", ShardOrders::is_pinned(now.directory, shard.id)},
                     {"doing", doing(shard.id, now.directory)}});
   }
   on_reply(to_text(Json{{"shards", std::move(list)}}));
@@ -161,6 +163,15 @@ void KeyspaceRequests::merge(const std::string& body, ReadDirectory now, OnReply
     on_reply(std::unexpected(right.error()));
     return;
   }
+  for (const model::ShardId shard :
+       {model::ShardId(number_in(parse_flat(body), "shard")), *right}) {
+    if (ShardOrders::is_pinned(now.directory, shard)) {
+      on_reply(base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("shard {0} is pinned: 'ostraka shard unpin {0}' first", shard.value())));
+      return;
+    }
+  }
   keep(parts_.orders.order_of({.shard = *right, .kind = model::OrderKind::merge}), now,
        to_text(Json{{"shard", parse_flat(body)["shard"]}, {"merged", right->value()}}),
        std::move(on_reply));
@@ -186,6 +197,11 @@ void KeyspaceRequests::transfer(const std::string& body, ReadDirectory now, OnRe
   const base::Result<ShardStep> step =
       can.has_value() ? parts_.orders.transfer(body, parts_.controller.picture_of(now.directory))
                       : std::unexpected(can.error());
+  if (!step.has_value() && step.error().code == base::ErrorCode::already_exists &&
+      flag_in(parse_flat(body), "pin")) {
+    keep_leader(body, std::move(now), std::move(on_reply));  // pinned as it is
+    return;
+  }
   if (!step.has_value()) {
     on_reply(std::unexpected(step.error()));
     return;
@@ -212,8 +228,20 @@ void KeyspaceRequests::keep_leader(const std::string& body, ReadDirectory now, O
     on_reply(base::fail(base::ErrorCode::not_found, fmt::format("no node is named '{}'", name)));
     return;
   }
-  keep(parts_.orders.order_of({.shard = shard, .kind = model::OrderKind::lead}, leader->id), now,
-       to_text(Json{{"shard", shard.value()}, {"leader", name}}), std::move(on_reply));
+  const bool pin = flag_in(json, "pin") || ShardOrders::is_pinned(now.directory, shard);
+  keep(parts_.orders.order_to_lead(shard, leader->id, pin), now,
+       to_text(Json{{"shard", shard.value()}, {"leader", name}, {"pin", pin}}),
+       std::move(on_reply));
+}
+
+void KeyspaceRequests::unpin(const std::string& body, ReadDirectory now, OnReply on_reply) {
+  const base::Result<DirectoryChange> change = ShardOrders::unpin(body, now.directory);
+  if (!change.has_value()) {
+    on_reply(std::unexpected(change.error()));
+    return;
+  }
+  write(*change, now, to_text(Json{{"shard", parse_flat(body)["shard"]}, {"pin", false}}),
+        std::move(on_reply));
 }
 
 void KeyspaceRequests::recover(const std::string& body, ReadDirectory now, OnReply on_reply) {

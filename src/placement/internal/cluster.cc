@@ -15,9 +15,6 @@ constexpr Misplacement kLeadsElsewhere = 100;
 
 constexpr const char* kHost = "host";
 
-// The rest of a disk is for the log, for compaction and for the next day.
-constexpr double kDiskFull = 0.85;
-
 // Below so many operations a second, for a node of capacity 1, a cluster is idle: nothing is worth
 // moving for them.
 constexpr double kIdleLoad = 100;

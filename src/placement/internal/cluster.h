@@ -21,6 +21,9 @@
 
 namespace ostraka::placement {
 
+// The rest of a disk is for the log, for compaction and for the next day.
+inline constexpr double kDiskFull = 0.85;
+
 // What is balanced: copies, leaders, load.
 using Amounts = std::array<double, 3>;
 
