@@ -12,7 +12,7 @@ void CopyCounts::add(replica::Replica& copy) {
       &Counters::messages_refused, &Counters::sleeps,           &Counters::log_reads,
       &Counters::lease_reads,      &Counters::barrier_reads,    &Counters::local_reads,
       &Counters::expiry_reads,     &Counters::refused,          &Counters::handed_over,
-      &Counters::scripts,          &Counters::scripts_ended};
+      &Counters::scripts,          &Counters::scripts_ended,    &Counters::sleeping_reads};
   static_assert(sizeof(Counters) == kCounters.size() * sizeof(std::uint64_t),
                 "a counter of a replica is not added up");
   for (const auto counter : kCounters) {

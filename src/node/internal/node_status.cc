@@ -129,6 +129,8 @@ void copy_metrics(const NodeFacts& facts, MetricsText& out) {
       const base::MetricLabel label{"kind", kind};
       out.counter({"ostraka_reads_total", "Reads served by the copies here"}, count, {&label, 1});
     }
+    counter(out, "ostraka_sleeping_reads_total",
+            "Of the reads by a lease, those that left their shard asleep", replica->sleeping_reads);
     counter(out, "ostraka_expiry_reads_total",
             "Reads that waited for the log to end a key whose time was just over",
             replica->expiry_reads);
