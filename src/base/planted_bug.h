@@ -97,6 +97,7 @@
   X(node, thaws_unasked, "a shard that is being merged serves again, whoever has its keys")        \
   X(node, copies_count_at_once, "a copy counts as complete before it has anything")                \
   X(node, old_copies_stay, "does not delete the copies that others hold now")                      \
+  X(node, steps_without_epoch, "carries out a step whoever ordered it, and by whatever members")   \
   X(placement, remove_first, "a copy leaves before another one votes in its place")                \
   X(engine, rename_before_sync, "a new image has its name before it is durable")                   \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \

@@ -59,6 +59,7 @@ ostraka_module(
     cluster.h
     environment.h
     node.h
+    step_watch.h
     survivor.h
   INTERNAL_HEADERS
     internal/address_change.h

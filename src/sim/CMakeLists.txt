@@ -161,6 +161,7 @@ ostraka_module(
     planted_bugs.cc
     observer.cc
     operator.cc
+    order_watch.cc
     pieces.cc
     recording.cc
     runner.cc
@@ -180,6 +181,7 @@ ostraka_module(
     planted_bugs.h
     observer.h
     operator.h
+    order_watch.h
     pieces.h
     recording.h
     runner.h
@@ -198,6 +200,7 @@ ostraka_module(
     internal/expiry_workload.h
     internal/fault_pairs.h
     internal/flood_workload.h
+    internal/key_ledger.h
     internal/lesson_record.h
     internal/log_damage.h
     internal/pipeline_workload.h

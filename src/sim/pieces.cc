@@ -171,6 +171,33 @@ model::ShardId Pieces::shard_at(std::uint32_t database, const std::string& at) {
   return {};
 }
 
+std::vector<model::ShardId> Pieces::shards_of(std::uint32_t database) {
+  const std::optional<model::KeyspaceId> id = keyspace(database);
+  std::vector<model::ShardId> shards;
+  for (const auto& [shard, bounds] : watch_.held()) {
+    if (id == bounds.keyspace) {
+      shards.push_back(shard);
+    }
+  }
+  return shards;
+}
+
+model::Partition Pieces::partition_of(std::uint32_t database) {
+  const std::vector<model::ShardId> shards = shards_of(database);
+  return shards.empty() ? model::Partition::range : watch_.held().at(shards.front()).partition;
+}
+
+bool Pieces::is_moving(std::uint32_t database) {
+  return std::ranges::any_of(shards_of(database), [this](model::ShardId shard) {
+    const std::string leading = leader(shard);
+    if (leading.empty()) {
+      return false;
+    }
+    const model::Configuration& members = replica(leading, shard)->protocol().configuration();
+    return members.is_joint() || !members.learners.empty();
+  });
+}
+
 std::string Pieces::leader(model::ShardId shard) {
   std::string best;
   model::Term highest;

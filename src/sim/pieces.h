@@ -14,6 +14,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::replica {
 class Replica;
@@ -39,6 +40,11 @@ class Pieces {
   [[nodiscard]] std::optional<model::KeyspaceId> keyspace(std::uint32_t database);
   // `at`: a key, of slots a number. Zero: there is none.
   [[nodiscard]] model::ShardId shard_at(std::uint32_t database, const std::string& at);
+  [[nodiscard]] std::vector<model::ShardId> shards_of(std::uint32_t database);
+  // Databases 0 to 15 are in the order of `range`.
+  [[nodiscard]] model::Partition partition_of(std::uint32_t database);
+  // Whether one of its shards has a copy that does not vote yet, or is changing its voters.
+  [[nodiscard]] bool is_moving(std::uint32_t database);
   // Empty when nobody leads it.
   [[nodiscard]] std::string leader(model::ShardId shard);
 

@@ -14,7 +14,7 @@ using base::Duration;
 
 // How often a condition is looked at.
 constexpr Duration kLook = Duration::microseconds(50);
-// The same, where all nodes have to be asked for all they have.
+// The same, where all nodes have to be asked for all they have, and of marks, which stay.
 constexpr Duration kLookAtAll = Duration::milliseconds(20);
 // A node that was refused asks again after this.
 constexpr Duration kStandAgain = Duration::milliseconds(20);
@@ -148,7 +148,7 @@ Schedule::Outcome Schedule::await(const Step& step) {
     return Outcome::done;
   }
   if (std::ranges::any_of(step.any_of, [](const Condition& each) {
-        return each.kind == Condition::Kind::settled;
+        return each.kind == Condition::Kind::settled || each.left.kind == Operand::Kind::marked;
       })) {
     look_at_ = world_.now() + kLookAtAll;
   }
@@ -451,6 +451,10 @@ std::int64_t Schedule::value_of(const Operand& operand) const {
   if (operand.kind == Operand::Kind::shards) {
     return static_cast<std::int64_t>(world_.pieces().watch().count());
   }
+  if (operand.kind == Operand::Kind::marked) {
+    const auto found = world_.marks().find(operand.note);
+    return found == world_.marks().end() ? 0 : static_cast<std::int64_t>(found->second);
+  }
   const protocol::Protocol* protocol = world_.observer().protocol(operand.node);
   const replica::Replica* replica = this->replica(operand.node);
   if (protocol == nullptr || replica == nullptr) {
@@ -484,6 +488,7 @@ std::int64_t Schedule::value_of(const Operand& operand) const {
     case Operand::Kind::elections:
     case Operand::Kind::highest_term:
     case Operand::Kind::shards:
+    case Operand::Kind::marked:
       break;
   }
   return -1;

@@ -26,8 +26,8 @@
 // receiving|copies NODE (voters: how many; version: of the cluster, as applied there; sending,
 // receiving: streams of snapshots under way; copies: of shards other than the home shard), or
 // elections (won so far), highest_term (of any node; of a ballot the round), shards (of keyspaces,
-// that there were so far); each of them followed by + NUMBER or not. Errors: what is not
-// understood. Threads: values only.
+// that there were so far), marked NAME (how often that path was taken so far); each of them
+// followed by + NUMBER or not. Errors: what is not understood. Threads: values only.
 #pragma once
 
 #include "base/time.h"
@@ -58,11 +58,12 @@ struct Operand {
     copies,
     elections,
     highest_term,
-    shards
+    shards,
+    marked
   };
   Kind kind = Kind::number;
   std::int64_t number = 0;
-  std::string note;
+  std::string note;  // or mark
   model::NodeId node;
   std::int64_t plus = 0;
 };

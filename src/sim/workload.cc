@@ -62,8 +62,18 @@ internal::ElementOptions element_options(const std::string& name, Parameters& re
   return options;
 }
 
+internal::PipelineOptions pipeline_options(Parameters& rest) {
+  internal::PipelineOptions options;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.depth = take_count(rest, "depth", options.depth);
+  options.database = take_count(rest, "database", 0);
+  options.gap_ms_max = take_number(rest, "gap_ms", 0);
+  return options;
+}
+
 internal::WalkOptions walk_options(Parameters& rest) {
   internal::WalkOptions options;
+  options.flush_one_in = take_count(rest, "flush_one_in", 0);
   options.clients = take_count(rest, "clients", options.clients);
   options.keys = take_count(rest, "keys", options.keys);
   options.database = take_count(rest, "database", 0);
@@ -98,10 +108,7 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     return std::make_unique<internal::ScriptedWorkload>(world, take_count(rest, "clients", 1));
   }
   if (name == "pipelines") {
-    internal::PipelineOptions options;
-    options.clients = take_count(rest, "clients", options.clients);
-    options.depth = take_count(rest, "depth", options.depth);
-    return std::make_unique<internal::PipelineWorkload>(world, options);
+    return std::make_unique<internal::PipelineWorkload>(world, pipeline_options(rest));
   }
   if (name == "queues") {
     internal::QueueOptions options;

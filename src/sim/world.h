@@ -10,6 +10,7 @@
 #include "node/node.h"
 #include "sim/machine.h"
 #include "sim/observer.h"
+#include "sim/order_watch.h"
 #include "sim/pieces.h"
 #include "sim_ports/sim_network.h"
 #include "sim_ports/sim_scheduler.h"
@@ -167,6 +168,7 @@ class World {
   const protocol::EngineProbe& engine_;
   Observer observer_;
   Pieces pieces_{*this};
+  OrderWatch orders_{*this};
   std::vector<std::string> names_;
   std::map<std::string, std::unique_ptr<Machine>> machines_;
   std::vector<Machine*> by_id_;  // in the order of names_

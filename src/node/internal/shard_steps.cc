@@ -1,6 +1,8 @@
 #include "node/internal/shard_steps.h"
 
+#include "base/planted_bug.h"
 #include "node/internal/shard_report.h"
+#include "node/step_watch.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -14,6 +16,7 @@ constexpr std::uint8_t kVersion = 1;
 constexpr std::uint8_t kVersionWithController = 2;
 constexpr std::size_t kNodeBytesMin = 1 + 8;
 
+using OnDone = std::move_only_function<void(base::Status)>;
 using Target = base::Result<replica::Target>;
 
 const protocol::PeerStatus* find(const protocol::ProtocolStatus& status, model::NodeId node) {
@@ -84,6 +87,40 @@ base::Status check(const model::Configuration& target, const model::Configuratio
                       "the shard would have no majority that answers afterwards");
   }
   return {};
+}
+
+// Whether the step comes too late.
+base::Status check_epochs(store::Store& store, const ShardStep& step,
+                          const model::Configuration& now) {
+  if (planted(base::PlantedBug::node_steps_without_epoch)) {
+    return {};
+  }
+  // Members that have changed and changed back have the fingerprint of before: by it alone, a
+  // controller that was paused could undo what the one after it has done.
+  if (step.controller != model::Term() && step.controller < home_term(store)) {
+    return base::fail(base::ErrorCode::stale_epoch, "another node controls the cluster by now");
+  }
+  if (step.configuration != 0 && step.configuration != fingerprint_of(now)) {
+    return base::fail(base::ErrorCode::stale_epoch, "the shard's members have changed");
+  }
+  return {};
+}
+
+OnDone watched(const store::Store& store, const ShardStep& step, const model::Configuration& now,
+               OnDone on_done) {
+  StepWatch* watch = StepWatch::of_this_thread();
+  if (watch == nullptr) {
+    return on_done;
+  }
+  StepWatch::OnEnd on_end = watch->on_step({.store = &store,
+                                            .shard = step.shard,
+                                            .controller = step.controller,
+                                            .judged_by = step.configuration,
+                                            .members = fingerprint_of(now)});
+  return [tell = std::move(on_end), done = std::move(on_done)](base::Status status) mutable {
+    tell(status);
+    done(std::move(status));
+  };
 }
 
 }  // namespace
@@ -175,15 +212,10 @@ void carry_out(store::Store& store, const ShardStep& step,
     on_done(base::fail(base::ErrorCode::not_leader));
     return;
   }
-  // Members that have changed and changed back have the fingerprint of before: by it alone, a
-  // controller that was paused could undo what the one after it has done.
-  if (step.controller != model::Term() && step.controller < home_term(store)) {
-    on_done(base::fail(base::ErrorCode::stale_epoch, "another node controls the cluster by now"));
-    return;
-  }
   const model::Configuration& now = replica->protocol().configuration();
-  if (step.configuration != 0 && step.configuration != fingerprint_of(now)) {
-    on_done(base::fail(base::ErrorCode::stale_epoch, "the shard's members have changed"));
+  on_done = watched(store, step, now, std::move(on_done));
+  if (base::Status in_time = check_epochs(store, step, now); !in_time.has_value()) {
+    on_done(std::move(in_time));
     return;
   }
   if (step.kind == ShardStepKind::transfer) {

@@ -17,6 +17,10 @@ namespace ostraka::sim::internal {
 struct PipelineOptions {
   std::uint32_t clients = 3;
   std::uint32_t depth = 16;
+  std::uint32_t database = 0;
+  // Between two commands of a pipeline; 0: all at once. Only with it a node can learn where a key
+  // has gone between two of them.
+  std::int64_t gap_ms_max = 0;
 };
 
 class PipelineWorkload final : public ClientWorkload {
@@ -24,7 +28,7 @@ class PipelineWorkload final : public ClientWorkload {
   PipelineWorkload(World& world, PipelineOptions options);
   void start() override;
   void read_final_state() override;
-  [[nodiscard]] std::string judge() override { return verdict_; }
+  [[nodiscard]] std::string judge() override { return {}; }  // it fails the run at once
 
  private:
   struct Lane {
@@ -36,13 +40,15 @@ class PipelineWorkload final : public ClientWorkload {
     std::uint32_t last_unknown = 0;  // a number whose fate is not known; 0 = none
   };
 
+  [[nodiscard]] std::string new_key(std::size_t at);
   void next(std::size_t at);
+  void append(std::size_t at);
+  void trickle(std::size_t at, std::uint32_t left);
   void read_back(std::size_t at, bool final_read);
   void judge_value(const Lane& lane, const std::string& value);
 
   PipelineOptions options_;
   std::vector<Lane> lanes_;
-  std::string verdict_;
 };
 
 }  // namespace ostraka::sim::internal

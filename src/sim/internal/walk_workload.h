@@ -1,15 +1,21 @@
-// Walks and reads at followers, which no history of single keys at their leaders judges.
+// Commands on a whole database and reads at followers, which no history of single keys at their
+// leaders judges. The database is this workload's alone.
 //
 // Client i increments one of its keys through any node. Then, at node i, it reads that key from
-// any copy without staleness (READONLY 0), and walks through the database with SCAN. The read has
-// the increment, and the walk gives every key that was there when it began.
+// any copy without staleness (READONLY 0), and looks at the database with SCAN, KEYS, DBSIZE or
+// RANDOMKEY. The read has the increment. A walk gives every key that was there all the time, none
+// that was not there at any time, and each once, in the order of positions; a count and a drawn
+// key are within the same bounds. Now and then a FLUSHDB takes the place of the increment.
+//
+// Marks, of each of the five: NAME; NAME_in_move, when a copy was on its way at its end;
+// NAME_in_split, when a shard was split between its beginning and its end.
 #pragma once
 
 #include "sim/internal/client_workload.h"
+#include "sim/internal/key_ledger.h"
 
 #include <cstdint>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +25,7 @@ struct WalkOptions {
   std::uint32_t clients = 3;
   std::uint32_t keys = 10;  // of each client
   std::uint32_t database = 0;
+  std::uint32_t flush_one_in = 0;  // rounds; 0 = never
   std::int64_t think_ms_max = 100;
 };
 
@@ -32,20 +39,33 @@ class WalkWorkload final : public ClientWorkload {
   struct Lane {
     std::unique_ptr<Client> writer;
     std::unique_ptr<Client> reader;
-    std::set<std::string> missing;  // in the walk that is under way
+    // Of the command on the whole database that is under way.
+    std::string command;
+    std::size_t shards = 0;  // at its beginning
+    KeyLedger::Before before;
+    std::vector<std::string> given;
   };
 
+  void send(Client& client, const std::vector<std::string>& command, Client::OnReply then);
   // `then` follows a command that was done; any other begins the next round.
-  void ask(std::size_t at, Client& client, const std::vector<std::string>& command,
-           Client::OnReply then);
+  void ask(std::size_t at, const std::vector<std::string>& command, Client::OnReply then);
   void next(std::size_t at);
   void write(std::size_t at);
-  void read(std::size_t at, const std::string& key, const std::string& count);
-  void walk(std::size_t at, const std::string& cursor);
+  void flush(std::size_t at);
+  void read(std::size_t at, const std::string& key, const std::string& count,
+            KeyLedger::Time written);
+  void look(std::size_t at);
+  void scan(std::size_t at, const std::string& cursor);
+  void begin(Lane& lane, std::string command);
+  // `wrong`: what is wrong with the answer; empty: nothing.
+  void end(std::size_t at, const std::string& wrong);
+  [[nodiscard]] std::string judge_walk(const Lane& lane);
+  [[nodiscard]] std::string judge_count(const Lane& lane, const Reply& reply) const;
+  [[nodiscard]] std::string judge_drawn(const Lane& lane, const Reply& reply) const;
 
   WalkOptions options_;
   std::vector<Lane> lanes_;
-  std::set<std::string> written_;
+  KeyLedger ledger_;
 };
 
 }  // namespace ostraka::sim::internal
