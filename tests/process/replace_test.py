@@ -11,7 +11,7 @@ from keyspaces_test import Writers, check_written, rows
 from workload import Load, seeded
 
 VOTERS = 3
-ROUNDS = int(os.environ.get("OSTRAKA_PROCESS_ROUNDS", 2))
+ROUNDS = int(os.environ.get("OSTRAKA_PROCESS_ROUNDS", 2))  # 20 in scripts/test --full
 GIVEN_UP_AFTER = "3"  # seconds
 
 

@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+"""Power fails at every disk event of a split and of a move, on each node in turn.
+
+A run is fixed by its seed, and the same as any other of that seed until its crash. So the runs with
+a crash at event 1, 2, 3, … leave out no durable step, whatever clients write in between. They go on
+until the event lies behind the time in which a run without a crash has the change done and in
+its checkpoints. The last line is "N passed, N failed, N skipped".
+"""
+import argparse
+import concurrent.futures
+import itertools
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from typing import NamedTuple
+
+CHECKPOINT_MS = 1200  # with small knobs one comes every 500 ms
+# A new controller waits 20 s before it strikes out a holder that it has never seen in the group.
+REPAIR_MS = 35000
+
+
+class Change(NamedTuple):
+    spares: int
+    order: str
+    done: tuple  # conditions
+    done_ms: int  # from the order on
+
+
+CHANGES = {
+    "split": Change(0, "split 17 8000", ("shards > 1", "settled"), 800),
+    "move": Change(1, "drain n1", ("copies n1 = 0", "settled"), 4000),
+}
+
+
+def scenario(change, steps):
+    return "\n".join([
+        "nodes 3", f"spares {change.spares}", "knobs small", "keyspace a 17 slots shards=1",
+        "workload counters clients=2 keys=40 database=17 think_ms=200",
+        *(f"step {step}" for step in ("await settled", "wait 1000", *steps)), "run 45000", ""])
+
+
+def without_crash(change):
+    return scenario(change, [change.order, f"wait {change.done_ms}",
+                             *(f"expect {each}" for each in change.done)])
+
+
+def with_crash(change, node, event):
+    return scenario(change, [
+        change.order, f"die_at_event {node} {event}",
+        f"await down {node} within {change.done_ms + CHECKPOINT_MS}",
+        "wait 600",  # the others go on with what is half done
+        f"restart {node}",
+        *(f"demand {each} within {REPAIR_MS}" for each in change.done)])
+
+
+def run(args, text):
+    """The violation, or None when the event did not come; empty: all held."""
+    with tempfile.NamedTemporaryFile("w", suffix=".scn") as file:
+        file.write(text)
+        file.flush()
+        done = subprocess.run([args.program, "sim", "--scenario", file.name, "--json",
+                               *(["--plant", args.plant] if args.plant else [])],
+                              capture_output=True, text=True, check=False)
+    if not done.stdout:
+        return f"ended with {done.returncode}: {done.stderr}"
+    result = json.loads(done.stdout)
+    violation = result["violation"]
+    if "schedule not reached" in violation and "await down" in violation:
+        return None
+    # Under a planted bug a schedule that is not reached is no violation.
+    return violation or ("" if "schedule_reached" in result["marks"] else None)
+
+
+def crash_everywhere(args, name, node):
+    """(runs that passed, lines about what failed)."""
+    for event in itertools.count(1):
+        text = with_crash(CHANGES[name], node, event)
+        violation = run(args, text)
+        if violation is None and event > 1:
+            print(f"{name}: {node} lost power at each of its {event - 1} disk events", flush=True)
+            return event - 1, []
+        if violation != "":
+            what = violation or "none came"
+            return event - 1, [f"{name}, {node} at event {event}: {what}\n{text}"]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("program", help="ostraka, or ostraka-lab")
+    parser.add_argument("--change", choices=CHANGES, help="this one only")
+    parser.add_argument("--plant", metavar="BUG", help="to see it fail")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    args = parser.parse_args()
+    passed, failures, targets = 0, [], []
+    for name in [args.change] if args.change else CHANGES:
+        change = CHANGES[name]
+        violation = run(args, without_crash(change))
+        if violation == "":
+            targets += [(name, f"n{i}") for i in range(1, 4 + change.spares)]
+        else:
+            failures.append(f"{name}, without a crash: {violation or 'not done in its time'}")
+    with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:
+        for good, bad in pool.map(lambda target: crash_everywhere(args, *target), targets):
+            passed, failures = passed + good, failures + bad
+    for failure in failures:
+        print("FAILED", failure)
+    print(f"{passed} passed, {len(failures)} failed, 0 skipped")
+    return 1 if failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
