@@ -25,7 +25,8 @@ import tempfile
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RECORD = os.path.join(ROOT, "docs", "benchmarks", "cost.json")
 OPERATIONS = 1000  # of each kind
-KINDS = ("set", "get")  # in the order in which the program runs them
+# In the order in which the program runs them: in database 0, in a keyspace of one shard.
+KINDS = ("set", "get", "keyspace_set", "keyspace_get")
 FIGURES = ("instructions", "allocations", "bytes")
 LIMIT = 1.05
 SKIPPED = 77
@@ -101,7 +102,7 @@ def about():
 
 def compare(figures, recorded):
     """(lines to print, whether everything is within the limit)."""
-    lines, good = [f"{'':22}{'recorded':>12}{'now':>12}{'change':>10}"], True
+    lines, good = [f"{'':28}{'recorded':>12}{'now':>12}{'change':>10}"], True
     for kind in KINDS:
         for name in FIGURES:
             now, before = figures[kind][name], recorded[kind][name]
@@ -111,7 +112,7 @@ def compare(figures, recorded):
                 good, verdict = False, "  MORE THAN 5 % MORE"
             elif now * LIMIT < before:
                 verdict = "  less: record it"
-            lines.append(f"{kind.upper() + ', ' + name:22}{before:12.1f}{now:12.1f}"
+            lines.append(f"{kind.upper() + ', ' + name:28}{before:12.1f}{now:12.1f}"
                          f"{100 * change - 100:+9.2f}%{verdict}")
     return lines, good
 

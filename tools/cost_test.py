@@ -24,7 +24,7 @@ totals: 1015
 
 def figures(instructions=100.0, allocations=10.0, size=50.0):
     one = {"instructions": instructions, "allocations": allocations, "bytes": size}
-    return {"set": dict(one), "get": dict(one)}
+    return {kind: dict(one) for kind in cost.KINDS}
 
 
 class Profile(unittest.TestCase):
@@ -58,7 +58,7 @@ class Limit(unittest.TestCase):
         for name, value in (("instructions", 105.1), ("allocations", 10.6), ("size", 52.6)):
             lines, good = cost.compare(figures(**{name: value}), figures())
             self.assertFalse(good, name)
-            self.assertEqual(sum("MORE THAN" in line for line in lines), 2)
+            self.assertEqual(sum("MORE THAN" in line for line in lines), 4)
 
     def test_less_is_good_and_to_be_recorded(self):
         lines, good = cost.compare(figures(instructions=90.0), figures())

@@ -1,11 +1,12 @@
 // The fixed workload that tools/cost.py counts under callgrind: three nodes with the shipped
-// options on simulated machines, and 64 clients in a closed loop at the leader's Redis front end;
-// SETs, then GETs. The same number of operations gives the same run, event for event. Prints what
-// was allocated for an operation, as JSON.
+// options, but for the size of log segments, on simulated machines, and 64 clients in a closed loop
+// at the leader's Redis front end; SETs, then GETs; in database 0, then in a keyspace of one shard.
+// The same number of operations gives the same run, event for event. Prints what was allocated for
+// an operation, as JSON.
 //
 //   ostraka_cost OPERATIONS
 //
-// What counts happens within two calls of ostraka_cost_measured(). Threads: one.
+// What counts happens within four calls of ostraka_cost_measured(). Threads: one.
 #include "base/assert.h"
 #include "sim/machine.h"
 #include "sim_ports/sim_network.h"
@@ -19,6 +20,7 @@
 #include <new>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace {
@@ -62,6 +64,8 @@ constexpr std::uint64_t kNodes = 3;
 constexpr std::uint64_t kKeys = 1000;
 constexpr std::size_t kClients = 64;
 constexpr std::size_t kValueBytes = 256;
+constexpr std::string_view kKeyspace = R"({"name":"a","database":17,"partition":"range"})";
+constexpr std::string_view kSelect = "*2\r\n$6\r\nSELECT\r\n$2\r\n17\r\n";
 
 // What is left to be sent, for all clients.
 struct Script {
@@ -100,7 +104,17 @@ class Client final : public port::StreamHandler {
     script_ = &script;
     next();
   }
+  // A request outside the script, whose answer is kept.
+  void ask(std::string_view request) {
+    script_ = nullptr;
+    stream_->write(base::ByteView(request));
+  }
+  const std::string& answer() const { return answer_; }
   std::size_t on_bytes(base::ByteView bytes) override {
+    if (script_ == nullptr) {
+      answer_.append(bytes);
+      return bytes.size();
+    }
     const std::size_t length = script_->reads ? kGetAnswer : kSetAnswer;
     if (bytes.size() < length) {
       OSTRAKA_ASSERT(!bytes.starts_with('-'), "no errors here");
@@ -112,7 +126,7 @@ class Client final : public port::StreamHandler {
     return length;
   }
   void on_closed(const base::Error&) override {
-    OSTRAKA_ASSERT(false, "nothing breaks connections here");
+    OSTRAKA_ASSERT(script_ == nullptr, "nothing breaks connections here");
   }
 
  private:
@@ -132,6 +146,7 @@ class Client final : public port::StreamHandler {
   sim_ports::SimNetwork network_;
   std::unique_ptr<port::Stream> stream_;
   Script* script_ = nullptr;
+  std::string answer_;
 };
 
 class Cluster {
@@ -157,11 +172,29 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  void connect() {
+  void connect(bool to_home) {
     for (std::size_t i = 0; i < kClients; ++i) {
-      clients_.push_back(std::make_unique<Client>(scheduler_, fabric_, i, leader() + ":6379"));
+      clients_.push_back(client(leader(to_home) + ":6379"));
     }
-    scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
+    wait();
+  }
+  // Makes it; from now on the clients are others, at the leader of its shard.
+  void use_keyspace() {
+    idle_ = std::exchange(clients_, {});
+    Client& admin = *idle_.emplace_back(client(leader(/*of_home=*/true) + ":8379"));
+    wait();
+    admin.ask("POST /admin/keyspace/create HTTP/1.1\r\nHost: n\r\nContent-Length: " +
+              std::to_string(kKeyspace.size()) + "\r\n\r\n" + std::string(kKeyspace));
+    wait(Duration::seconds(3));
+    OSTRAKA_ASSERT(admin.answer().starts_with("HTTP/1.1 200"), "the keyspace is made");
+    connect(/*to_home=*/false);
+    for (const auto& client : clients_) {
+      client->ask(kSelect);
+    }
+    wait();
+    for (const auto& client : clients_) {
+      OSTRAKA_ASSERT(client->answer() == "+OK\r\n", "the keyspace is chosen");
+    }
   }
   void run(Script script) {
     for (const auto& client : clients_) {
@@ -181,13 +214,24 @@ class Cluster {
       options.cluster.push_back({name(i), name(i) + ":7379"});
     }
     options.advertise = name(number) + ":7379";
+    // The first segment of the log holds the whole run, and the spare ones are small: the simulated
+    // disk makes one with an instruction a byte, which would count as the product's.
+    options.wal.initial_segment_bytes = 4U << 20;
+    options.wal.segment_bytes = 4U << 20;
     return options;
   }
-  std::string leader() {
+  void wait(Duration span = Duration::seconds(1)) { scheduler_.run_until(scheduler_.now() + span); }
+  std::unique_ptr<Client> client(const std::string& address) {
+    return std::make_unique<Client>(scheduler_, fabric_, idle_.size() + clients_.size(), address);
+  }
+  // Of the home shard, or of the only other one.
+  std::string leader(bool of_home) {
     for (const auto& machine : machines_) {
-      const replica::Replica* replica = machine->node()->store()->find(model::ShardId{1});
-      if (replica != nullptr && replica->leads()) {
-        return machine->name();
+      store::Store& store = *machine->node()->store();
+      for (const model::ShardId shard : store.shards()) {
+        if ((shard == model::kHomeShard) == of_home && store.find(shard)->leads()) {
+          return machine->name();
+        }
       }
     }
     OSTRAKA_ASSERT(false, "five seconds are enough for an election");
@@ -198,6 +242,7 @@ class Cluster {
   sim_ports::SimFabric fabric_;
   std::vector<std::unique_ptr<sim::Machine>> machines_;
   std::vector<std::unique_ptr<Client>> clients_;
+  std::vector<std::unique_ptr<Client>> idle_;
 };
 
 }  // namespace
@@ -216,17 +261,24 @@ int main(int argc, char** argv) {
     return 2;
   }
   Cluster cluster;
-  cluster.connect();
-  cluster.run({.reads = false, .total = kKeys});  // keys to read, buffers and sessions
-  for (const bool reads : {false, true}) {
-    const Script script{.reads = reads, .total = total};
-    const Allocated before = allocated;
-    ostraka_cost_measured(&cluster, &script);
-    const double operations = static_cast<double>(total);
-    std::printf(
-        "%s\"%s\": {\"allocations\": %.3f, \"bytes\": %.1f}%s\n", reads ? " " : "{",
-        reads ? "get" : "set", static_cast<double>(allocated.times - before.times) / operations,
-        static_cast<double>(allocated.bytes - before.bytes) / operations, reads ? "}" : ",");
+  cluster.connect(/*to_home=*/true);
+  const char* before_it = "{";
+  for (const char* where : {"", "keyspace_"}) {
+    if (*where != '\0') {
+      cluster.use_keyspace();
+    }
+    cluster.run({.reads = false, .total = kKeys});  // keys to read, buffers and sessions
+    for (const bool reads : {false, true}) {
+      const Script script{.reads = reads, .total = total};
+      const Allocated before = allocated;
+      ostraka_cost_measured(&cluster, &script);
+      const double operations = static_cast<double>(total);
+      std::printf("%s\"%s%s\": {\"allocations\": %.3f, \"bytes\": %.1f}",
+                  std::exchange(before_it, ",\n "), where, reads ? "get" : "set",
+                  static_cast<double>(allocated.times - before.times) / operations,
+                  static_cast<double>(allocated.bytes - before.bytes) / operations);
+    }
   }
+  std::puts("}");
   return 0;
 }
