@@ -290,6 +290,7 @@ class Schedule {
     return broken_;
   }
   [[nodiscard]] std::uint64_t sleeps() const { return sleeps_; }
+  [[nodiscard]] std::uint64_t sleeping_reads() const { return sleeping_reads_; }
 
  private:
   static ClusterOptions options(const protocol::Engine& engine, std::uint64_t seed) {
@@ -309,7 +310,7 @@ class Schedule {
 
   void step() {
     const model::NodeId node = any();
-    switch (prng_.between(0, 7)) {
+    switch (prng_.between(0, 8)) {
       case 0:
         cluster_.machine(node).clock.set_rate(cluster_.scheduler().now(), prng_.between(996, 1004));
         break;
@@ -334,6 +335,21 @@ class Schedule {
         pass(Duration::milliseconds(prng_.between(0, 1500)));
         cluster_.restart(node);
         break;
+      case 5:  // given up at once, while the promises of nodes to it last
+        cluster_.heal();
+        pass(Duration::milliseconds(prng_.between(0, 1500)));
+        read();
+        cluster_.isolate(node);
+        cluster_.tell_silence(node);
+        for (std::uint32_t i = 1; i <= 3; ++i) {
+          cluster_.machine(node).process->store->on_connected(model::NodeId(i));
+        }
+        pass(Duration::milliseconds(prng_.between(0, 200)));
+        if (cluster_.leader(kQuiet) != node) {
+          write();
+          read();
+        }
+        break;
       default:
         write();
     }
@@ -356,6 +372,7 @@ class Schedule {
         continue;
       }
       const auto value = cluster_.get(model::NodeId(i), "k", ReadKind::linearizable, {}, kQuiet);
+      sleeping_reads_ += value && replica->asleep() ? 1 : 0;
       if (value && *value != std::to_string(written_)) {
         broken_ = "node " + std::to_string(i) + " reads " + *value + " after " +
                   std::to_string(written_) + " was written";
@@ -384,14 +401,27 @@ class Schedule {
   std::string broken_;
   std::uint64_t written_ = 0;
   std::uint64_t sleeps_ = 0;
+  std::uint64_t sleeping_reads_ = 0;
 };
 
 TEST_P(Sleep, UnderAnyScheduleReadsSeeTheLastWrite) {
+  std::uint64_t sleeping_reads = 0;
   for (std::uint64_t seed = 1; seed <= 12; ++seed) {
     Schedule schedule(GetParam(), seed);
     EXPECT_EQ(schedule.run(30), "") << "seed " << seed;
     EXPECT_GT(schedule.sleeps(), 0U) << "seed " << seed;
+    sleeping_reads += schedule.sleeping_reads();
   }
+  EXPECT_GT(sleeping_reads, 12U);
+}
+
+TEST_P(Sleep, AScheduleFindsASleeperThatSpeaks) {
+  const base::PlantBug bug(base::PlantedBug::replica_sleeper_speaks);
+  std::string broken;
+  for (std::uint64_t seed = 1; seed <= 40 && broken.empty(); ++seed) {
+    broken = Schedule(GetParam(), seed).run(30);
+  }
+  EXPECT_NE(broken.find(" was written"), std::string::npos) << broken;
 }
 
 TEST_P(Sleep, AScheduleFindsALeaseThatOutlivesIt) {

@@ -1,5 +1,6 @@
-"""A thousand shards on three nodes: while nobody uses them they sleep and take little memory, and a
-walk over all of them gives each key once and in order while they are split."""
+"""A thousand shards on three nodes: while nobody uses them they sleep and take little memory, rare
+reads leave them asleep, and a walk over all of them gives each key once and in order while they
+are split."""
 
 import pathlib
 import re
@@ -16,8 +17,25 @@ def resident_mb(node):
     return int(re.search(r"VmRSS:\s+(\d+)", status)[1]) / 1024
 
 
+def metric(node, name):
+    return int(re.search(rf"^{name} (\d+)", node.get("/metrics")[1], re.M)[1])
+
+
 def asleep(node):
-    return int(re.search(r"^ostraka_shards_asleep (\d+)", node.get("/metrics")[1], re.M)[1])
+    return metric(node, "ostraka_shards_asleep")
+
+
+def check_reads(cluster):
+    """The first ones wake their shards, until the nodes have promised each other."""
+    numbers = iter(range(SHARDS))
+
+    def read_asleep(client):
+        assert client.call("GET", f"{next(numbers):04}") is None
+        return all(metric(node, "ostraka_sleeping_reads_total") > 3 for node in cluster.nodes)
+
+    with cluster.nodes[0].client(timeout=30) as client:
+        client.call("SELECT", 17)
+        wait_until(lambda: read_asleep(client), 60, "each node reads a shard that sleeps")
 
 
 def split(node, at):
@@ -58,6 +76,7 @@ def main():
             wait_until(lambda: asleep(node) == SHARDS, 90, f"all copies of {node.name} sleep")
             print(f"{node.name}: {resident_mb(node) - alone:.0f} MB more")
             assert resident_mb(node) - alone <= MEMORY_MB_MAX
+        check_reads(cluster)
         check_walk(leader)
 
 
