@@ -59,11 +59,14 @@ def begin(ports: list[int], database: int, *flags: object) -> subprocess.Popen[s
     endpoints = ",".join(f"127.0.0.1:{port}" for port in ports)
     return subprocess.Popen([systems.OSTRAKA, "bench", "--redis", endpoints, "--db", str(database),
                              "--keys", str(KEYS), "--json", *map(str, flags)],
-                            stdout=subprocess.PIPE, text=True)
+                            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 
 def end(load: subprocess.Popen[str]) -> Report:
-    report: Report = json.loads(load.communicate()[0])
+    printed, complaint = load.communicate()
+    if not printed:
+        sys.exit(complaint)
+    report: Report = json.loads(printed)
     if report["errors"]:
         sys.exit(f"a load had errors: {report['first_error']}")
     return report

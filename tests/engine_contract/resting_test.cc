@@ -101,8 +101,55 @@ TEST_F(RestingTest, ALargeRangeThatWasRemovedIsMergedAwayWithoutAnotherWrite) {
   batch->clear();
   batch->remove_range(port::Family::history, "0", "a");
   ASSERT_TRUE(engine_->write(*batch).has_value());
+  executor_.advance(options_.rest_interval);  // the one with the load
   executor_.advance(options_.rest_interval);
   EXPECT_TRUE(becomes(0)) << tables();
+}
+
+// As a node that is drained under load: one merge for all, and none for each.
+TEST_F(RestingTest, UnderLoadRangesThatAreRemovedInARowAreMergedAwayTogether) {
+  const auto write = [this](port::Family family, char first, int keys) {
+    const auto batch = engine_->new_batch();
+    for (int key = 0; key < keys; ++key) {
+      batch->put(family, first + std::to_string(key), std::string(30'000, 'v'));
+    }
+    ASSERT_TRUE(engine_->write(*batch).has_value());
+  };
+  const auto pass_under_load = [&](int intervals) {
+    for (int i = 0; i < intervals; ++i) {
+      write(port::Family::expiry, 'x', 20);
+      executor_.advance(options_.rest_interval);
+    }
+  };
+  write(port::Family::history, 'a', 200);
+  write(port::Family::history, 'b', 200);
+  engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
+  executor_.run();
+  for (const char first : {'a', 'b'}) {
+    const auto batch = engine_->new_batch();
+    batch->remove_range(port::Family::history, std::string(1, first), first + std::string("z"));
+    ASSERT_TRUE(engine_->write(*batch).has_value());
+    pass_under_load(3);
+    EXPECT_GT(engine_->approximate_bytes({port::Family::history, "a", "c"}), 10'000'000U);
+    EXPECT_EQ(tables(), 1U);  // a merge of them begins with a flush
+  }
+  pass_under_load(2);
+  EXPECT_TRUE(becomes(1) && engine_->approximate_bytes({port::Family::history, "a", "c"}) == 0)
+      << tables();
+}
+
+TEST_F(RestingTest, WhatIngestsLeaveStartsNoMerge) {
+  const std::vector<port::FamilyRange> ranges = {{port::Family::data, "0", "9"}};
+  const auto extra = engine_->new_batch();
+  for (int i = 0; i < 4; ++i) {
+    load(std::size_t{1} << 10);
+    const auto copy = engine_->export_ranges(*engine_->snapshot(), ranges, "copy");
+    ASSERT_TRUE(copy.has_value() && engine_->ingest_replacing(ranges, *copy, *extra).has_value());
+  }
+  load(std::size_t{1} << 10);
+  EXPECT_EQ(tables(), 4U * 3U + 1U);
+  executor_.advance(options_.rest_interval);  // at rest they are merged like any others
+  EXPECT_TRUE(becomes(1)) << tables();
 }
 
 TEST(BackgroundPaceTest, IsAMultipleOfWhatIsWrittenWithinItsBounds) {

@@ -31,17 +31,26 @@ constexpr std::size_t kRestingBytesMax = std::size_t{512} << 10;
 constexpr std::int64_t kPacePerByte = 6;
 // The average of level 0, below which it may have kLevel0FilesSmall of them.
 constexpr std::uint64_t kSmallFileBytes = std::uint64_t{1} << 20;
-// Looked at after one `rest_interval`; the space of others comes back with the usual merges.
+// That wait to be looked at; the space of others comes back with the usual merges.
 constexpr std::size_t kRemovedRangesMax = 1024;
+// An ingest leaves so many: of the flush before it, of the ranges that it clears, and its table.
+constexpr int kFilesOfAnIngest = 3;
+// Copies leave one after the other, and each merge rewrites those that are still there. So under
+// load removed ranges wait for so many intervals without another one, and no longer than the
+// second.
+constexpr int kRemovedQuietIntervals = 5;
+constexpr int kRemovedIntervalsMax = 30;
 // The others hold little.
 constexpr std::array kLargeFamilies = {port::Family::data, port::Family::history};
 
 // How many files at level 0 start a merge, where there are so many that take so much together.
-int level0_files(bool resting, std::size_t files, std::uint64_t bytes) {
+// Without `ingested` a node that gets copies would rewrite all that it has for every third one.
+int level0_files(bool resting, std::size_t files, std::uint64_t bytes, int ingested) {
   if (resting) {
     return kLevel0FilesResting;
   }
-  return bytes < files * kSmallFileBytes ? kLevel0FilesSmall : kLevel0Files;
+  return bytes < files * kSmallFileBytes ? kLevel0FilesSmall
+                                         : std::min(kLevel0Files + ingested, kLevel0FilesSmall);
 }
 
 }  // namespace
@@ -57,7 +66,11 @@ bool Database::look_at_level0(bool resting) {
     rocksdb::ColumnFamilyMetaData tables;
     db_->GetColumnFamilyMetaData(handle(family), &tables);
     const rocksdb::LevelMetaData& level = tables.levels.front();
-    const int wanted = level0_files(resting && !held_back, level.files.size(), level.size);
+    if (family == port::Family::data && std::cmp_less(level.files.size(), kFilesOfAnIngest)) {
+      ingested_files_.store(0);  // they were merged
+    }
+    const int wanted =
+        level0_files(resting && !held_back, level.files.size(), level.size, ingested_files_.load());
     // RocksDB up to 9.10 may forget what is set during a flush: it is asked each time.
     if (wanted != db_->GetOptions(handle(family)).level0_file_num_compaction_trigger) {
       std::ignore = db_->SetOptions(
@@ -66,6 +79,19 @@ bool Database::look_at_level0(bool resting) {
     is_behind = is_behind || std::cmp_greater_equal(level.files.size(), wanted + kLevel0Files);
   }
   return is_behind;
+}
+
+void Database::expect_ingest() {
+  const int ingested = std::min(ingested_files_.load() + kFilesOfAnIngest, kLevel0FilesSmall);
+  ingested_files_.store(ingested);
+  const int wanted = std::min(kLevel0Files + ingested, kLevel0FilesSmall);
+  for (const port::Family family : kLargeFamilies) {
+    const int now = db_->GetOptions(handle(family)).level0_file_num_compaction_trigger;
+    if (now >= kLevel0Files && now < wanted) {  // else it rests, or is short of room
+      std::ignore = db_->SetOptions(
+          handle(family), {{"level0_file_num_compaction_trigger", std::to_string(wanted)}});
+    }
+  }
 }
 
 void Database::set_merging(bool merges) {
@@ -93,6 +119,7 @@ std::int64_t background_pace(std::size_t written_bytes, base::Duration time) {
 void RocksEngine::watch_writes(const Batch& batch) {
   written_bytes_ += batch.bytes();
   removed_ = removed_ || batch.removes();
+  removed_quiet_ = batch.removed_ranges().empty() ? removed_quiet_ : 0;
   if (removed_ranges_.size() < kRemovedRangesMax) {
     std::ranges::copy(batch.removed_ranges(), std::back_inserter(removed_ranges_));
   }
@@ -107,6 +134,18 @@ void RocksEngine::watch_writes(const Batch& batch) {
   }
 }
 
+std::vector<port::FamilyRange> RocksEngine::take_removed(bool resting) {
+  if (removed_ranges_.empty()) {
+    return {};
+  }
+  if (!resting && ++removed_quiet_ < kRemovedQuietIntervals &&
+      ++removed_age_ < kRemovedIntervalsMax && removed_ranges_.size() < kRemovedRangesMax / 4) {
+    return {};
+  }
+  removed_age_ = 0;
+  return std::exchange(removed_ranges_, {});
+}
+
 void RocksEngine::look_at_writes() {
   const bool resting = written_bytes_ <= kRestingBytesMax;
   // Also when nothing follows a load. An engine at rest is looked at again after its next write.
@@ -116,7 +155,7 @@ void RocksEngine::look_at_writes() {
   }
   const std::int64_t wanted = background_pace(written_bytes_, options_.rest_interval);
   written_bytes_ = 0;
-  auto removed = std::exchange(removed_ranges_, {});
+  auto removed = take_removed(resting);
   if (health_ != Health::good || !location_.compactions) {
     return;
   }

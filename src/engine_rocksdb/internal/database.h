@@ -131,6 +131,9 @@ class Database {
   // whether flushes or merges have not kept up with what is written. On the lane of Options.
   [[nodiscard]] bool look_at_level0(bool resting);
 
+  // Before an ingest: what it adds to level 0 starts no merge. While the database is in use.
+  void expect_ingest();
+
   // Has the space of overwritten large values given back, when there is much of it. On the lane of
   // Options, while the database is in use.
   void look_at_blob_garbage();
@@ -171,6 +174,7 @@ class Database {
   const rocksdb::Options options_;
   const std::uint64_t epoch_;
   std::shared_mutex use_;
+  std::atomic<int> ingested_files_ = 0;  // of a family at level 0, about
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   std::list<Iterator*> iterators_;

@@ -110,6 +110,7 @@ class RocksEngine final : public port::Engine {
   void retry_later();
   void watch_writes(const Batch& batch);
   void look_at_writes();
+  [[nodiscard]] std::vector<port::FamilyRange> take_removed(bool resting);
 
   const Location location_;
   port::Executor& executor_;
@@ -124,7 +125,9 @@ class RocksEngine final : public port::Engine {
   bool lacks_room_ = false;                        // until then, or until something was removed
   bool removed_ = false;                           // since the last flush
   std::size_t written_bytes_ = 0;                  // since the timer was armed
-  std::vector<port::FamilyRange> removed_ranges_;  // the same
+  std::vector<port::FamilyRange> removed_ranges_;  // not looked at yet
+  int removed_quiet_ = 0;                          // intervals since the last of them
+  int removed_age_ = 0;                            // and since the first
   bool watching_ = false;                          // the timer is armed
   std::uint64_t epoch_ = 1;
   Health health_ = Health::good;
