@@ -2,7 +2,7 @@
 // length of a lease none of their replicas here says anything to a third node. So no other leader
 // is elected with their help, whichever engine replicates them. node_leases.h is the other side.
 //
-// A replica is *bound* from its agreement to sleep until its leader says that it has woken. One
+// A replica is *bound* from its agreement to sleep until its leader, awake again, sets it free. One
 // that wants to speak before that ends the *generation* of all that are bound to this leader: later
 // promises name the next one, and its messages wait here until the earlier ones are over. To the
 // protocol that is a slow network. A node that starts has a generation that it never had, and its

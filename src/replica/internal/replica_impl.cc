@@ -483,6 +483,9 @@ void Replica::Impl::step(const protocol::EventBody& body) {
     if (flags_.asleep) {
       wake_for(body);
     }
+    if (flags_.binds_members) {
+      release_members_for(body);
+    }
     // For the protocol time never falls: a lease would last longer than it was given for.
     housekeeping_.last_now = std::max(housekeeping_.last_now, parts_.executor.now());
     effects_.clear();

@@ -146,7 +146,8 @@ class Replica::Impl final : public Driver,
     bool engine_full = false;
     bool write_stalled = false;
     bool asleep = false;
-    bool counted = false;  // among the awake ones of the node
+    bool binds_members = false;  // by its last offer of sleep
+    bool counted = false;        // among the awake ones of the node
   };
   struct ProtocolTimer {
     std::unique_ptr<port::Timer> timer;
@@ -202,7 +203,7 @@ class Replica::Impl final : public Driver,
   // replica_sleeping_reads.cc
   [[nodiscard]] bool sleeps_through_read();
   [[nodiscard]] bool has_node_leases();
-  void release_members();
+  void release_members_for(const protocol::EventBody& body);
   void on_frame_of_promises(model::NodeId from, const ReadIndexRequest& request);
   // replica_impl.cc
   [[nodiscard]] bool must_wait() const;

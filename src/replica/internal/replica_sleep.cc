@@ -110,6 +110,7 @@ bool Replica::Impl::find_company(const protocol::ProtocolStatus& now) {
 void Replica::Impl::offer_sleep(const protocol::ProtocolStatus& status, base::Instant now) {
   sleep_.offer = number_of_offer(now);
   sleep_.in_use = false;
+  flags_.binds_members = true;
   sleep_.patience = std::max(sleep_.patience * 2, kAskToSleepAgain);
   fall_asleep(now);
   if (sleep_.timer == nullptr) {
@@ -241,7 +242,7 @@ void Replica::Impl::wake(model::NodeId by) {
   flags_.asleep = false;
   count_awake(true);
   parts_.state_machine->use_memory();
-  release_members();
+  sleep_.agreed.clear();
   if (protocol_clock_.wake(now)) {
     // No promise of before counts any more, so the clock is watched anew.
     clock_watch_ = ClockWatch(options_.lease);

@@ -10,7 +10,7 @@
 
 #include <algorithm>
 #include <string>
-#include <utility>
+#include <variant>
 
 namespace ostraka::replica {
 namespace {
@@ -51,22 +51,25 @@ bool Replica::Impl::has_node_leases() {
   return promised > voters.size() / 2;
 }
 
-// Without this word a member that votes next would end the promises for all shards of the two
-// nodes, and wait for a lease. That is all that its loss costs.
-void Replica::Impl::release_members() {
-  if (sleep_.agreed.empty() && sleep_.unanswered.empty()) {
+// Members stay bound while this leader is awake, which costs nothing until one of them has to vote
+// or leaves: it would end the promises for all shards of the two nodes, and wait for a lease. That
+// is all that the loss of this word costs, too.
+void Replica::Impl::release_members_for(const protocol::EventBody& body) {
+  if (flags_.asleep || (!std::holds_alternative<protocol::TransferLeadership>(body) &&
+                        !std::holds_alternative<protocol::ChangeMembership>(body) &&
+                        !std::holds_alternative<protocol::StepDown>(body))) {
     return;
   }
+  flags_.binds_members = false;
   ReadIndexRequest request;
   request.kind = ReadIndexKind::woken;
   request.ticket = sleep_.offer;
   std::string frame;
   encode(request, frame);
-  for (const auto& [member, generation] : std::exchange(sleep_.agreed, {})) {
-    static_cast<void>(parts_.peers.send_read_index_request(parts_.shard, member, frame));
-  }
-  for (const model::NodeId member : sleep_.unanswered) {
-    static_cast<void>(parts_.peers.send_read_index_request(parts_.shard, member, frame));
+  for (const protocol::PeerStatus& peer : parts_.protocol->status().peers) {
+    if (peer.id != parts_.self) {
+      static_cast<void>(parts_.peers.send_read_index_request(parts_.shard, peer.id, frame));
+    }
   }
 }
 
