@@ -43,8 +43,12 @@ std::uint64_t NodePromises::bind(model::ShardId shard, model::NodeId leader, mod
   }
   ending_.erase(shard);
   const std::uint64_t generation = given_to(leader).generation;
-  bonds_[shard.value()] = {
-      .leader = leader, .term = term, .offer = offer, .generation = generation, .held = {}};
+  bonds_[shard.value()] = {.leader = leader,
+                           .term = term,
+                           .offer = offer,
+                           .generation = generation,
+                           .free_at = {},
+                           .held = {}};
   return generation;
 }
 
@@ -98,13 +102,16 @@ bool NodePromises::end(model::ShardId shard, Bond& bond) {
     ++given.generation;
     given.former_until = given.until;
   }
-  if (executor_.now() >= given.former_until || planted(base::PlantedBug::replica_sleeper_speaks)) {
+  // Generations that end later must not keep it waiting.
+  const base::Instant free_at = bond.free_at.value_or(given.former_until);
+  bond.free_at = free_at;
+  if (executor_.now() >= free_at || planted(base::PlantedBug::replica_sleeper_speaks)) {
     untie(shard, bond);
     return true;
   }
   ending_.insert(shard);
-  if (given.former_until < looks_at_) {
-    looks_at_ = given.former_until;
+  if (free_at < looks_at_) {
+    looks_at_ = free_at;
     timer_->arm(looks_at_);
   }
   return false;

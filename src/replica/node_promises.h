@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <span>
 #include <unordered_map>
@@ -66,6 +67,7 @@ class NodePromises final : public Peers {
     model::Term term;
     std::uint64_t offer = 0;
     std::uint64_t generation = 0;
+    std::optional<base::Instant> free_at;  // once it is ending
     std::vector<Held> held;
   };
 

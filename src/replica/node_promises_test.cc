@@ -68,6 +68,20 @@ TEST_F(PromisesBetweenNodes, NoLaterPromiseCoversWhoHasSpokenOrIsGone) {
   EXPECT_NE(restarted.promise(kPeer), first);
 }
 
+TEST_F(PromisesBetweenNodes, GenerationsThatEndLaterKeepNobodyWaiting) {
+  static_cast<void>(promises.bind(kSleeper, kPeer, kTerm, 1));
+  static_cast<void>(promises.promise(kPeer));
+  ASSERT_FALSE(speaks(kSleeper, kOther));
+  pass(200);
+  static_cast<void>(promises.bind(kOtherSleeper, kPeer, kTerm, 2));
+  static_cast<void>(promises.promise(kPeer));
+  ASSERT_FALSE(speaks(kOtherSleeper, kOther));
+  pass(51);
+  EXPECT_EQ(link.sent.size(), 1U);
+  pass(200);
+  EXPECT_EQ(link.sent.size(), 2U);
+}
+
 TEST_F(PromisesBetweenNodes, ALeaderThatHasWokenSetsItFreeAndKeepsItsLeaseForTheOthers) {
   static_cast<void>(promises.bind(kSleeper, kPeer, kTerm, 1));
   const std::uint64_t generation = promises.promise(kPeer);

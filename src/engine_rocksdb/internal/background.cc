@@ -138,7 +138,7 @@ std::vector<port::FamilyRange> RocksEngine::take_removed(bool resting) {
   if (removed_ranges_.empty()) {
     return {};
   }
-  if (!resting && ++removed_quiet_ < kRemovedQuietIntervals &&
+  if (!resting && !lacks_room_ && ++removed_quiet_ < kRemovedQuietIntervals &&
       ++removed_age_ < kRemovedIntervalsMax && removed_ranges_.size() < kRemovedRangesMax / 4) {
     return {};
   }
@@ -155,13 +155,12 @@ void RocksEngine::look_at_writes() {
   }
   const std::int64_t wanted = background_pace(written_bytes_, options_.rest_interval);
   written_bytes_ = 0;
-  auto removed = take_removed(resting);
   if (health_ != Health::good || !location_.compactions) {
     return;
   }
   executor_.run_blocking(
       options_.lane,
-      [database = database_, resting, wanted, ranges = std::move(removed)] {
+      [database = database_, resting, wanted, ranges = take_removed(resting)] {
         if (const Database::Use use(*database); use) {
           const bool behind = database->look_at_level0(resting);
           database->pace().SetBytesPerSecond(behind ? kBackgroundPaceMax : wanted);

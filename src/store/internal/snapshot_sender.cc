@@ -92,7 +92,6 @@ struct SnapshotSender::Transfer {
   model::Term leader_term;
   std::shared_ptr<Work> work;
   std::shared_ptr<port::Pace> export_pace;
-  unsigned lane = 0;  // of its jobs, by now
   bool job_running = false;
   bool exported = false;
   bool piece_ready = false;  // in work->piece
@@ -267,29 +266,24 @@ void SnapshotSender::start(const Wanted& wanted) {
 void SnapshotSender::begin_export(Transfer& transfer) {
   const Options& options = context_.options();
   transfer.job_running = true;
-  transfer.lane = transfer.is_paced ? options.copy_lane : options.blocking_lane;
   transfer.export_pace =
       std::make_shared<port::Pace>(transfer.is_paced ? options.copy_bytes_per_second : 0);
   const std::shared_ptr<Work> work = transfer.work;
   context_.environment().executor.run_blocking(
-      transfer.lane, [work, pace = transfer.export_pace] { work->export_tables(*pace); },
+      transfer.is_paced ? options.copy_lane : options.blocking_lane,
+      [work, pace = transfer.export_pace] { work->export_tables(*pace); },
       [this, id = transfer.id, alive = alive_, work] {
         work->snapshot.reset();
         if (*alive) {
-          on_exported(id);
+          active_.contains(id) ? on_exported(id) : remove_files(work);
         }
       });
 }
 
 void SnapshotSender::on_exported(std::uint64_t id) {
-  const auto found = active_.find(id);
-  if (found == active_.end()) {
-    return;
-  }
-  Transfer& transfer = *found->second;
+  Transfer& transfer = *active_.at(id);
   transfer.job_running = false;
   transfer.exported = true;
-  transfer.lane = context_.options().blocking_lane;
   if (!transfer.work->status.has_value()) {
     if (transfer.work->status.error().code == base::ErrorCode::corruption) {
       context_.on_damage(transfer.work->status.error());
@@ -454,21 +448,27 @@ void SnapshotSender::on_timer() {
   }
 }
 
-void SnapshotSender::finish(std::uint64_t id, bool ok) {
-  const auto found = active_.find(id);
-  const std::unique_ptr<Transfer> transfer = std::move(found->second);
-  active_.erase(found);
-  sent_ += ok ? 1U : 0U;
-  const std::shared_ptr<Work> work = transfer->work;
-  transfer->export_pace->hurry();
+void SnapshotSender::remove_files(const std::shared_ptr<Work>& work) {
   context_.environment().executor.run_blocking(
-      transfer->lane,  // behind whatever still writes there
+      context_.options().blocking_lane,
       [work] {
         work->open_file.reset();
         // Left-overs are removed at the next start in any case.
         static_cast<void>(work->files.remove_tree(work->folder));
       },
       [] {});
+}
+
+void SnapshotSender::finish(std::uint64_t id, bool ok) {
+  const auto found = active_.find(id);
+  const std::unique_ptr<Transfer> transfer = std::move(found->second);
+  active_.erase(found);
+  sent_ += ok ? 1U : 0U;
+  if (transfer->exported) {
+    remove_files(transfer->work);
+  } else {
+    transfer->export_pace->hurry();  // its end removes them
+  }
   if (replica::Replica* replica = context_.find(transfer->shard);
       replica != nullptr && !transfer->repairs) {
     replica->snapshot_sent(transfer->to, transfer->meta.index, ok);

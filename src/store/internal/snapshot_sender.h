@@ -62,6 +62,7 @@ class SnapshotSender {
   void on_piece(std::uint64_t id);
   void send_pending(Transfer& transfer);
   void on_timer();
+  void remove_files(const std::shared_ptr<Work>& work);
   void finish(std::uint64_t id, bool ok);
 
   Context& context_;

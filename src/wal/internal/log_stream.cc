@@ -77,6 +77,7 @@ base::Result<std::unique_ptr<LogStream>> LogStream::open(Setup setup) {
                              .spares_max = most,
                              .rest = options.spare_rest,
                              .lane = options.first_lane + kBackgroundLane,
+                             .has_lane_alone = options.streams == 1 && setup.stream == 0,
                              .retry_min = options.retry_min,
                              .retry_max = options.retry_max};
   std::unique_ptr<LogStream> stream(new LogStream(std::move(setup), std::move(pool)));

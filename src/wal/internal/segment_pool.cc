@@ -126,7 +126,7 @@ std::shared_ptr<SegmentFile> SegmentPool::take(std::uint64_t bytes) {
   }
   ++taken_;
   wanted_bytes_ = 0;
-  is_early_ = file->bytes >= settings_.segment_bytes;
+  is_early_ = settings_.has_lane_alone && file->bytes >= settings_.segment_bytes;
   top_up();
   return file;
 }

@@ -29,6 +29,7 @@ class SegmentPool {
     std::uint32_t spares_max = 0;  // of recycled ones, if as many were taken within `rest`
     base::Duration rest;
     unsigned lane = 0;
+    bool has_lane_alone = false;  // else no job takes its time: another pool may wait behind it
     base::Duration retry_min;
     base::Duration retry_max;
   };
