@@ -25,6 +25,7 @@ ostraka_module(
     histogram.h
     metrics_text.h
     plant_bug.h
+    pace.h
     planted_bug.h
     prng.h
     recycled_vector.h

@@ -198,13 +198,13 @@ std::shared_ptr<Database> RocksEngine::current() {
 base::Result<std::vector<port::TableFile>> RocksEngine::export_ranges(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
     const std::string& folder) {
-  port::Pace at_once(0);
+  base::Pace at_once(0);
   return export_at_pace(snapshot, ranges, folder, at_once);
 }
 
 base::Result<std::vector<port::TableFile>> RocksEngine::export_at_pace(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
-    const std::string& folder, port::Pace& pace) {
+    const std::string& folder, base::Pace& pace) {
   // The snapshot's own database, whichever is current: if it is closed by now, so is the snapshot.
   const auto* native = dynamic_cast<const Snapshot*>(&snapshot);
   if (native == nullptr) {

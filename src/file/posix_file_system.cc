@@ -190,11 +190,11 @@ class PosixFile final : public port::File {
   }
 
   Status preallocate(std::uint64_t bytes) override {
-    port::Pace at_once(0);
+    base::Pace at_once(0);
     return preallocate_at_pace(bytes, at_once);
   }
 
-  Status preallocate_at_pace(std::uint64_t bytes, port::Pace& pace) override {
+  Status preallocate_at_pace(std::uint64_t bytes, base::Pace& pace) override {
     OSTRAKA_ASSIGN(const std::uint64_t old_size, size());
     if (bytes <= old_size) {
       return truncate(bytes);

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "base/pace.h"
 #include "base/result.h"
-#include "port/pace.h"
 
 #include <cstdint>
 #include <functional>
@@ -168,7 +168,7 @@ class Engine {
   // Blocking. The same, no faster than `pace` allows for the keys and values that it reads.
   [[nodiscard]] virtual base::Result<std::vector<TableFile>> export_at_pace(
       const EngineSnapshot& snapshot, const std::vector<FamilyRange>& ranges,
-      const std::string& folder, Pace& /*pace*/) {
+      const std::string& folder, base::Pace& /*pace*/) {
     return export_ranges(snapshot, ranges, folder);
   }
   // Blocking. Atomically and durably: everything in `ranges` is replaced by the tables (which lie

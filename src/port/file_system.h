@@ -7,9 +7,9 @@
 #pragma once
 
 #include "base/bytes.h"
+#include "base/pace.h"
 #include "base/result.h"
 #include "base/strong_id.h"
-#include "port/pace.h"
 
 #include <cstdint>
 #include <cstdlib>
@@ -66,7 +66,8 @@ class File {
   // Makes the file this long with real zeroed blocks (so that later writes inside need no
   // metadata). Errors: disk_full.
   [[nodiscard]] virtual base::Status preallocate(std::uint64_t bytes) = 0;
-  [[nodiscard]] virtual base::Status preallocate_at_pace(std::uint64_t bytes, Pace& /*pace*/) {
+  [[nodiscard]] virtual base::Status preallocate_at_pace(std::uint64_t bytes,
+                                                         base::Pace& /*pace*/) {
     return preallocate(bytes);
   }
   [[nodiscard]] virtual base::Status truncate(std::uint64_t bytes) = 0;

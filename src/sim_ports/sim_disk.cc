@@ -326,7 +326,7 @@ class SimFile final : public port::File {
     return {};
   }
 
-  Status preallocate_at_pace(std::uint64_t bytes, port::Pace& pace) override {
+  Status preallocate_at_pace(std::uint64_t bytes, base::Pace& pace) override {
     disk_.paced_bytes_ += pace.hurries() ? 0 : bytes;
     return preallocate(bytes);
   }

@@ -93,7 +93,7 @@ TEST_P(EngineIngest, AnExportAtAPaceBooksWhatItReads) {
   }
   ASSERT_TRUE(rig_->engine().write(*batch).has_value());
   const Model then = rig_->contents();
-  port::Pace pace(std::uint64_t{64} << 20);
+  base::Pace pace(std::uint64_t{64} << 20);
   const auto tables = rig_->engine().export_at_pace(*rig_->engine().snapshot(), ranges_of("a"),
                                                     "snapshots/slow", pace);
   ASSERT_TRUE(tables.has_value());

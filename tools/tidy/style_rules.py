@@ -144,7 +144,7 @@ def check_low_layer_include(source, where, name):
     if name not in SYSTEM_HEADERS:
         return []
     if source.module == "base" and name in ("atomic", "stdio.h"):
-        return []  # reference counts
+        return []  # reference counts, and the pace of a job
     if source.is_test and name in TEST_SYSTEM_HEADERS:
         return []
     return [f"{where}banned-include: <{name}> in layer {source.layer}"]

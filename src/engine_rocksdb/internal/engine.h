@@ -42,7 +42,7 @@ class RocksEngine final : public port::Engine {
       const std::string& folder) override;
   [[nodiscard]] base::Result<std::vector<port::TableFile>> export_at_pace(
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
-      const std::string& folder, port::Pace& pace) override;
+      const std::string& folder, base::Pace& pace) override;
   [[nodiscard]] base::Status ingest_replacing(const std::vector<port::FamilyRange>& ranges,
                                               const std::vector<port::TableFile>& tables,
                                               port::WriteBatch& extra) override;

@@ -52,7 +52,7 @@ struct SnapshotSender::Work {
   std::string piece;
   base::Status status;
 
-  void export_tables(port::Pace& pace) {
+  void export_tables(base::Pace& pace) {
     base::Result<std::vector<port::TableFile>> exported =
         engine.export_at_pace(*snapshot, ranges, folder, pace);
     if (exported.has_value()) {
@@ -91,7 +91,7 @@ struct SnapshotSender::Transfer {
   std::optional<model::ShardBounds> bounds;
   model::Term leader_term;
   std::shared_ptr<Work> work;
-  std::shared_ptr<port::Pace> export_pace;
+  std::shared_ptr<base::Pace> export_pace;
   bool job_running = false;
   bool exported = false;
   bool piece_ready = false;  // in work->piece
@@ -267,7 +267,7 @@ void SnapshotSender::begin_export(Transfer& transfer) {
   const Options& options = context_.options();
   transfer.job_running = true;
   transfer.export_pace =
-      std::make_shared<port::Pace>(transfer.is_paced ? options.copy_bytes_per_second : 0);
+      std::make_shared<base::Pace>(transfer.is_paced ? options.copy_bytes_per_second : 0);
   const std::shared_ptr<Work> work = transfer.work;
   context_.environment().executor.run_blocking(
       transfer.is_paced ? options.copy_lane : options.blocking_lane,

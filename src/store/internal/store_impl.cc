@@ -4,7 +4,6 @@
 #include "base/planted_bug.h"
 #include "protocol/engines/engines.h"
 #include "replica/membership_target.h"
-#include "store/internal/recovery.h"
 
 #include <algorithm>
 #include <iterator>
@@ -204,6 +203,30 @@ std::unique_ptr<protocol::Protocol> Store::Impl::make_protocol(model::ShardId sh
   return options_.protocol_factory(std::move(parts));
 }
 
+replica::Parts Store::Impl::parts_of(model::ShardId shard,
+                                     std::unique_ptr<protocol::Protocol> protocol,
+                                     std::unique_ptr<kv::StateMachine> state, Recovery& recovery) {
+  return {.shard = shard,
+          .self = options_.self,
+          .executor = environment_.executor,
+          .log = environment_.log,
+          .peers = promises_,
+          .host = *this,
+          .protocol = std::move(protocol),
+          .state_machine = std::move(state),
+          .hard_state = recovery.recovered.hard_state,
+          .recovered_entries = std::move(recovery.unapplied),
+          .reset_log = recovery.reset_log,
+          .first_write = std::move(recovery.first_write),
+          .scripts = environment_.scripts,
+          .proposal_budget = &budgets_.proposals,
+          .log_cache_budget = &budgets_.log_cache,
+          .node_clocks = &clocks_,
+          .awake = &awake_,
+          .promises = &promises_,
+          .leases = &leases_};
+}
+
 base::Status Store::Impl::open_shard(model::ShardId shard,
                                      const std::shared_ptr<const model::Configuration>& initial,
                                      const std::optional<model::ShardBounds>& bounds,
@@ -250,27 +273,9 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   std::unique_ptr<protocol::Protocol> protocol = make_protocol(shard, recovery.recovered, is_new);
   OSTRAKA_ASSERT(protocol->keeps_slots() == keeps_slots, "the factory makes another engine");
 
-  auto replica = std::make_unique<replica::Replica>(replica::Parts{shard,
-                                                                   options_.self,
-                                                                   environment_.executor,
-                                                                   environment_.log,
-                                                                   promises_,
-                                                                   *this,
-                                                                   std::move(protocol),
-                                                                   std::move(state),
-                                                                   recovery.recovered.hard_state,
-                                                                   std::move(recovery.unapplied),
-                                                                   recovery.reset_log,
-                                                                   std::move(recovery.first_write),
-                                                                   environment_.scripts,
-                                                                   &budgets_.proposals,
-                                                                   &budgets_.log_cache,
-                                                                   was_here,
-                                                                   &clocks_,
-                                                                   &awake_,
-                                                                   &promises_,
-                                                                   &leases_},
-                                                    options_.replica);
+  replica::Parts parts = parts_of(shard, std::move(protocol), std::move(state), recovery);
+  parts.begins_asleep = was_here;
+  auto replica = std::make_unique<replica::Replica>(std::move(parts), options_.replica);
   replica::Replica& opened = *replica;
   replicas_.emplace(shard, std::move(replica));
   by_id_.emplace(shard.value(), &opened);

@@ -10,6 +10,7 @@
 #include "store/internal/context.h"
 #include "store/internal/deletions.h"
 #include "store/internal/peer_link.h"
+#include "store/internal/recovery.h"
 #include "store/internal/repair.h"
 #include "store/internal/scrubber.h"
 #include "store/internal/silence.h"
@@ -109,6 +110,11 @@ class Store::Impl final : public Context, public replica::Host {
   // `is_new`: this node never promised anything to the shard.
   [[nodiscard]] std::unique_ptr<protocol::Protocol> make_protocol(
       model::ShardId shard, const protocol::Recovered& recovered, bool is_new);
+  // Takes the entries out of `recovery`.
+  [[nodiscard]] replica::Parts parts_of(model::ShardId shard,
+                                        std::unique_ptr<protocol::Protocol> protocol,
+                                        std::unique_ptr<kv::StateMachine> state,
+                                        Recovery& recovery);
   void tell_members();
   void open_born();
   void keep_merged();

@@ -17,7 +17,7 @@ std::uint64_t round_up(std::uint64_t bytes) {
 }
 
 base::Status fill(port::FileSystem& files, const std::string& folder, const StreamFormat& format,
-                  SegmentFile& file, port::Pace& pace) {
+                  SegmentFile& file, base::Pace& pace) {
   const std::string unfinished = file.path + std::string(kUnfinishedSuffix);
   OSTRAKA_ASSIGN(file.writer, files.open(unfinished, port::OpenMode::create_new));
   OSTRAKA_TRY(file.writer->preallocate_at_pace(file.bytes, pace));
@@ -38,7 +38,7 @@ base::Status fill(port::FileSystem& files, const std::string& folder, const Stre
 struct SpareOrder {
   std::uint64_t number = 0;
   std::uint64_t bytes = 0;
-  port::Pace pace;
+  base::Pace pace;
 };
 
 // Makes a zero-filled file that says it is a spare, durably.
@@ -64,7 +64,7 @@ base::Result<std::shared_ptr<SegmentFile>> make_file(port::FileSystem& files,
 
 struct SegmentPool::Job {
   Job(std::uint64_t number, std::uint64_t bytes, std::uint64_t bytes_per_second)
-      : order{.number = number, .bytes = round_up(bytes), .pace = port::Pace(bytes_per_second)} {}
+      : order{.number = number, .bytes = round_up(bytes), .pace = base::Pace(bytes_per_second)} {}
   SpareOrder order;
   base::Result<std::shared_ptr<SegmentFile>> result = nullptr;
 };

@@ -10,7 +10,7 @@
 #include <atomic>
 #include <cstdint>
 
-namespace ostraka::port {
+namespace ostraka::base {
 
 class Pace {
  public:
@@ -21,13 +21,13 @@ class Pace {
   void hurry() { bytes_per_second_.store(0); }
   [[nodiscard]] bool hurries() const { return bytes_per_second_.load() == 0; }
   // The job has done so many bytes more: how long they may take.
-  [[nodiscard]] base::Duration book(std::uint64_t bytes) {
+  [[nodiscard]] Duration book(std::uint64_t bytes) {
     const std::uint64_t rate = bytes_per_second_.load();
     if (rate == 0) {
       return {};
     }
     booked_bytes_ += bytes;
-    return base::Duration::microseconds(static_cast<std::int64_t>(bytes * 1'000'000 / rate));
+    return Duration::microseconds(static_cast<std::int64_t>(bytes * 1'000'000 / rate));
   }
   // While there was a bound.
   [[nodiscard]] std::uint64_t booked_bytes() const { return booked_bytes_.load(); }
@@ -37,4 +37,4 @@ class Pace {
   std::atomic<std::uint64_t> booked_bytes_ = 0;
 };
 
-}  // namespace ostraka::port
+}  // namespace ostraka::base
