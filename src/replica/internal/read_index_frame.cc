@@ -45,8 +45,9 @@ base::Result<ReadIndexRequest> decode_read_index_request(base::ByteView body) {
   base::Reader reader(body);
   const std::uint8_t version = reader.u8();
   const std::uint8_t kind = reader.u8();
-  if (reader.ok() && (version != kVersion || !is_known(kind))) {
-    return base::fail(base::ErrorCode::format_unknown, "read_index_request");
+  if (version != kVersion || !is_known(kind)) {
+    return base::fail(reader.ok() ? base::ErrorCode::format_unknown : base::ErrorCode::malformed,
+                      "read_index_request");
   }
   ReadIndexRequest request;
   request.kind = static_cast<ReadIndexKind>(kind);
@@ -65,8 +66,9 @@ base::Result<ReadIndexReply> decode_read_index_reply(base::ByteView body) {
   base::Reader reader(body);
   const std::uint8_t version = reader.u8();
   const std::uint8_t kind = reader.u8();
-  if (reader.ok() && (version != kVersion || !is_known(kind))) {
-    return base::fail(base::ErrorCode::format_unknown, "read_index_reply");
+  if (version != kVersion || !is_known(kind)) {
+    return base::fail(reader.ok() ? base::ErrorCode::format_unknown : base::ErrorCode::malformed,
+                      "read_index_reply");
   }
   ReadIndexReply reply;
   reply.kind = static_cast<ReadIndexKind>(kind);
