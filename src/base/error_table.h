@@ -25,6 +25,7 @@
   X(stale_epoch, 18, definite, retry, "the shard's epoch has changed")                           \
   X(too_stale, 19, definite, retry, "the replica is staler than the request allows")             \
   X(shutting_down, 20, definite, retry, "the node is shutting down")                             \
+  X(conflict, 21, definite, retry, "another transaction was in the way, try again")              \
   X(io_error, 30, indefinite, final, "an input or output operation failed")                      \
   X(disk_full, 31, definite, retry, "the disk is full")                                          \
   X(corruption, 32, definite, final, "stored data is damaged")                                   \

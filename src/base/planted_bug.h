@@ -73,6 +73,10 @@
   X(kv, lower_bound_only, "asks only whether a key lies behind the beginning of its shard")        \
   X(kv, done_again_behind_split, "a shard that was split does again what is sent again")           \
   X(kv, given_not_pending, "forgets what a consumer of a group was given")                         \
+  X(kv, decided_twice, "commits a transaction that somebody has aborted")                          \
+  X(kv, claims_lost_in_split, "what transactions have staged stays behind when its key moves")     \
+  X(kv, reads_past_staged, "reads a key whose transaction may have committed elsewhere")           \
+  X(kv, follower_overtakes, "does what follows a command that was turned away by a claim")         \
   X(replica, lease_by_cached_clock, "compares the lease with the clock as of the read before")     \
   X(replica, log_time_follows_step, "log time follows any step of the leader's wall clock")        \
   X(replica, log_time_waits, "log time stands still while the leader's clock is behind it")        \
@@ -93,6 +97,9 @@
   X(router, redo_expired, "what was sent under a session that expired is done again in the next")  \
   X(router, unbounded_queue_time, "takes writes however long those before them wait")              \
   X(router, overtake_moved, "a command whose keys moved is overtaken by those behind it")          \
+  X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
+  X(router, reads_unchecked, "what a transaction has read is not looked at again when it ends")    \
+  X(router, flush_by_shard, "a keyspace is emptied shard by shard, while others write")            \
   X(peer, one_connection, "heartbeats wait behind bulk data")                                      \
   X(node, wiped_voter_votes, "all disks have one identity: a wiped one passes for that before")    \
   X(node, thaws_unasked, "a shard that is being merged serves again, whoever has its keys")        \

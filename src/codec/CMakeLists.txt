@@ -19,6 +19,7 @@ ostraka_module(
     resp_parser.cc
     resp_writer.cc
     result_value.cc
+    transaction.cc
   HEADERS
     bits.h
     collection.h
@@ -44,6 +45,7 @@ ostraka_module(
     score.h
     script_stop.h
     stream.h
+    transaction.h
   INTERNAL_HEADERS
     internal/zigzag.h
   DEPS base model protocol/core

@@ -84,11 +84,11 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
-    {OpCode::get_bit, OpCode::note},
-    {OpCode::set, OpCode::field_put},
+    {OpCode::get_bit, OpCode::value_of},
+    {OpCode::set, OpCode::put_value},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
-    {OpCode::run_script, OpCode::script_done},
+    {OpCode::run_script, OpCode::seal},
     {OpCode::stream_add, OpCode::stream_claim_idle},
     {OpCode::set_bit, OpCode::merge_registers},
 };
@@ -144,6 +144,14 @@ void CommandBuilder::add(const Operation& operation) {
   }
   ++count_;
   read_only_ = read_only_ && is_read(operation.code);
+}
+
+void CommandBuilder::add_all(base::ByteView command) {
+  OSTRAKA_ASSERT(!body_.empty(), "behind a first operation");
+  base::Reader in(command);
+  in.u8();
+  count_ += read_u32(in);
+  body_.append(in.rest());
 }
 
 std::string CommandBuilder::take() {
@@ -251,7 +259,9 @@ bool is_removal(OpCode code) {
                                   OpCode::stream_acknowledge,
                                   OpCode::stream_group_remove,
                                   OpCode::stream_consumer_remove};
-  return std::ranges::find(kRemovals, code) != std::end(kRemovals);
+  // Transactions that have begun have to end on a full disk, too, and some only remove.
+  return std::ranges::find(kRemovals, code) != std::end(kRemovals) ||
+         (code >= OpCode::claim && code <= OpCode::seal);
 }
 
 // Their deadlines go, or they themselves by a time that has passed everywhere.

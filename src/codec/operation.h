@@ -108,6 +108,20 @@ enum class OpCode : std::uint8_t {
   register_ranks = 75,
   // key, value -> bytes: the value. What a gateway has to know when it writes its reply.
   note = 76,
+  // Of transactions over shards (codec/transaction.h). `follows` and `walk_past` stand first in
+  // their command, and have no result.
+  // number = the shard's refusals that the router knew of: an earlier command of the connection may
+  // have a key in common (kFollowsAnyKey: any), and if that one was turned away, so is this one
+  follows = 77,
+  // key -> integer: its version; if it is absent, zero or less, and another one once it was there
+  key_stamp = 78,
+  // key, value = a command on it, number = so many of its operations are earlier ones: what the
+  // others would answer -> array [stamp, log time, their results]. Nothing is done.
+  view = 79,
+  has_turn = 80,   // key, value = identifier -> integer 0/1: its claim need not wait any longer
+  walk_past = 81,  // number = a version: walks do not wait for what was staged later
+  // key -> nil | bytes: all that it holds, of any type, with its deadline, as put_value takes it
+  value_of = 82,
   // writes key, value, deadline_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
   remove = 101,      // key -> integer 0/1 (was there)
@@ -151,6 +165,7 @@ enum class OpCode : std::uint8_t {
   field_expire = 127,    // key, value = names, deadline_ms, flags of codec/field_expiry.h -> array
   // the same, value = name, value, ...; key2 = a deadline for each, or nothing -> integer 0/1
   field_put = 128,
+  put_value = 129,  // key, value = what value_of gave: in place of what is there -> ok
   // key, value = score, member, ..., flags kScore* -> integer; kScoreIncrement: the score | nil
   sorted_put = 160,
   sorted_remove = 161,  // a range: as sorted_range, what is given is removed
@@ -203,12 +218,35 @@ enum class OpCode : std::uint8_t {
   merge_registers = 204,  // key, value = more keys: all of them in the first one -> ok
   // The only operation of its command. key = one of the script's keys, or empty; value = the
   // script,
-  // which a port::ScriptRunner understands -> bytes: its answer. Never in a log.
+  // which a port::ScriptRunner understands -> bytes: its answer. Never in a log. key2 = all keys
+  // that it names (append_key_name), where keyspaces are cut; kScriptFollows: number2 as of follows
   run_script = 170,
   // What stands in the log in its place, alone in its command as well. key = the answer, value =
   // commands (codec::append_item), each executed as if it came by itself -> bytes: the answer.
   // kScriptEnded: it was ended before its end, and did nothing -> failure script_ended with `key`
+  // kScriptMetClaim (of `key`), kScriptFollows, kScriptSpreads: it was turned away
   script_done = 171,
+  // Steps of transactions over shards. A command has claims, releases, settles or forgets alone.
+  // key, value = identifier, kClaimPassing -> integer: 1 it has its turn, 0 it waits; nil: not
+  // asked for, since one before it waits
+  claim = 172,
+  // First in its command; key2 = name. The others have one key each: their keys are claimed, they
+  // are tried, and kept until release -> ok, and their results
+  stage = 173,
+  // First in its command; key = anchor, key2 = name, value = the keys that are staged. The
+  // decision,
+  // and the others are done -> ok, and their results
+  commit = 174,
+  release = 175,  // key, value = identifier, kRelease* -> ok
+  settle = 176,   // key = anchor, key2 = name: aborts what is not decided -> integer 1: committed
+  forget = 177,   // key = anchor, value = identifier: the decision goes -> ok
+  // In stage, commit and view; key, deadline_ms = the log time for what follows, 0: now -> ok
+  at_time = 178,
+  // Alone, or with its like. key = a position, key2 = name: the shard turns everything away ->
+  // array
+  // [lower bound, upper bound, integer 1: nothing is staged in it]. With kSealEnds the seal goes,
+  // and with kReleaseCommitted every key -> ok
+  seal = 179,
 };
 
 [[nodiscard]] constexpr bool is_read(OpCode code) { return static_cast<std::uint8_t>(code) < 100; }
@@ -229,6 +267,9 @@ inline constexpr std::uint32_t kRenameIfAbsent = 1;
 inline constexpr std::uint32_t kCopyReplace = 1;
 inline constexpr std::uint32_t kCopyMove = 2;  // the source is removed
 inline constexpr std::uint32_t kScriptEnded = 1;
+inline constexpr std::uint32_t kScriptMetClaim = 2;
+inline constexpr std::uint32_t kScriptFollows = 4;
+inline constexpr std::uint32_t kScriptSpreads = 8;  // it has used a key of another shard
 inline constexpr std::uint32_t kRefuseAbsent = 16;
 inline constexpr std::uint32_t kScanWithValues = 1;
 inline constexpr std::uint32_t kScanOfType = 2;  // number2 = DataType: other keys are passed over
@@ -254,6 +295,9 @@ class CommandBuilder {
   // A command whose operations are all reads is a read command; mixing makes it a write command
   // (reads inside see the writes before them).
   void add(const Operation& operation);
+  // The operations of a command that is well formed, without looking at them: is_read_only() does
+  // not count them. Behind a first one.
+  void add_all(base::ByteView command);
   [[nodiscard]] std::size_t operation_count() const { return count_; }
   [[nodiscard]] bool is_read_only() const { return read_only_; }
   [[nodiscard]] std::size_t bytes() const { return body_.size(); }

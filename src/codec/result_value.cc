@@ -30,6 +30,10 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::refused:
     case Failure::no_registers:
     case Failure::damaged_registers:
+    case Failure::claimed:
+    case Failure::too_late:
+    case Failure::too_many_claims:
+    case Failure::several_shards:
       return true;
   }
   return false;
@@ -106,6 +110,28 @@ base::Result<bool> ResultReader::next(ResultValue& value) {
     return base::fail(base::ErrorCode::malformed, "result");
   }
   return true;
+}
+
+std::optional<ResultValue> sole_failure(base::ByteView results) {
+  ResultReader reader(results);
+  ResultValue value;
+  const bool is_one =
+      reader.take(value) && value.kind == ValueKind::failure && reader.remaining() == 0;
+  return is_one ? std::optional(value) : std::nullopt;
+}
+
+base::Result<base::ByteView> take_value(base::ByteView& results) {
+  ResultReader reader(results);
+  ResultValue value;
+  for (std::size_t left = 1; left > 0; --left) {
+    if (!reader.take(value)) {
+      return base::fail(base::ErrorCode::malformed, "a shard answered too little");
+    }
+    left += value.kind == ValueKind::array ? static_cast<std::size_t>(value.integer) : 0;
+  }
+  const base::ByteView first = results.substr(0, results.size() - reader.remaining());
+  results.remove_prefix(first.size());
+  return first;
 }
 
 }  // namespace ostraka::codec

@@ -7,6 +7,7 @@
 #include "base/result.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace ostraka::codec {
@@ -46,6 +47,11 @@ enum class Failure : std::uint8_t {
   refused = 19,             // by its gateway: the detail is what it says
   no_registers = 20,        // a string that is no HyperLogLog
   damaged_registers = 21,
+  // Of the whole command, for routers: nothing was done.
+  claimed = 22,          // a transaction has one of the keys; the detail is a codec::Refusal
+  too_late = 23,         // commit: it was aborted. The detail is the log time, i64
+  too_many_claims = 24,  // the shard, or the key, has as many as it may
+  several_shards = 25,   // a script needs keys of other shards
 };
 
 class ResultWriter {
@@ -60,6 +66,7 @@ class ResultWriter {
   void aborted();
   // Values that another writer has encoded.
   void raw(base::ByteView encoded) { writer_.raw(encoded); }
+  [[nodiscard]] std::size_t size() const { return writer_.size(); }
 
  private:
   base::Writer writer_;
@@ -90,5 +97,17 @@ class ResultReader {
  private:
   base::Reader in_;
 };
+
+// The failure, when the results are one and nothing else.
+[[nodiscard]] std::optional<ResultValue> sole_failure(base::ByteView results);
+[[nodiscard]] inline bool is_sole_failure(base::ByteView results, Failure failure) {
+  if (results.empty() || results.front() != static_cast<char>(ValueKind::failure)) [[likely]] {
+    return false;
+  }
+  const std::optional<ResultValue> value = sole_failure(results);
+  return value.has_value() && value->integer == static_cast<std::int64_t>(failure);
+}
+// Takes the first value off `results`, with all that is in it. Errors: malformed.
+[[nodiscard]] base::Result<base::ByteView> take_value(base::ByteView& results);
 
 }  // namespace ostraka::codec

@@ -41,6 +41,10 @@ ostraka_module(
     internal/sorted_operations.cc
     internal/sorted_set.cc
     internal/split.cc
+    internal/claims.cc
+    internal/overlay.cc
+    internal/steps.cc
+    internal/steps_plain.cc
     internal/state_hash.cc
     internal/transfer_operations.cc
     internal/unwritten_replies.cc
@@ -70,6 +74,7 @@ ostraka_module(
     key_watcher.h
     state_machine.h
     trial.h
+    unfinished.h
   INTERNAL_HEADERS
     internal/applier.h
     internal/awaited_keys.h
@@ -109,6 +114,9 @@ ostraka_module(
     internal/sorted_operations.h
     internal/sorted_set.h
     internal/split.h
+    internal/claims.h
+    internal/overlay.h
+    internal/steps.h
     internal/state_hash.h
     internal/lifetime.h
     internal/list.h

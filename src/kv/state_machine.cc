@@ -11,6 +11,7 @@
 #include "kv/internal/shard_state.h"
 #include "kv/internal/split.h"
 #include "kv/internal/state_hash.h"
+#include "kv/internal/steps.h"
 #include "kv/internal/stored.h"
 #include "kv/internal/trial_layer.h"
 
@@ -53,8 +54,9 @@ class StateMachine::Impl {
        StateMachineOptions options)
       : state(shard, engine, limits, std::move(options)),
         operations(state),
+        steps(state, operations),
         sessions(state),
-        applier(state, operations, sessions),
+        applier(state, steps, sessions),
         maintenance(state) {}
 
   base::Status load() {
@@ -82,21 +84,23 @@ class StateMachine::Impl {
     return status;
   }
 
-  base::Status read(base::ByteView encoded_command, std::string& results, ReadClock* clock) {
+  base::Status read(base::ByteView encoded_command, std::string& results, ReadClock* clock,
+                    Claimed claimed) {
     state.begin_read(clock);
-    const base::Status status = read(encoded_command, results);
+    const base::Status status = read(encoded_command, results, claimed);
     const bool met_overdue = state.end_read();
     return status.has_value() && met_overdue
                ? base::fail(base::ErrorCode::too_stale, "a key whose time is just over")
                : status;
   }
 
-  base::Status read(base::ByteView encoded_command, std::string& results) {
+  base::Status read(base::ByteView encoded_command, std::string& results, Claimed claimed) {
     OSTRAKA_TRY(state.check_epoch());
     const std::size_t size = results.size();
     codec::CommandReader reader(encoded_command);
     codec::ResultWriter out(results);
     codec::Operation operation;
+    Steps::Reading reading{.heeds_claims = claimed == Claimed::heeded};
     for (;;) {
       OSTRAKA_ASSIGN(const bool more, reader.next(operation));
       if (!more) {
@@ -110,7 +114,16 @@ class StateMachine::Impl {
         out.failure(codec::Failure::wrong_shard);
         return {};
       }
-      OSTRAKA_TRY(operations.read(operation, out));
+      if (!steps.concerns(operation)) [[likely]] {
+        OSTRAKA_TRY(operations.read(operation, out));
+      } else {
+        OSTRAKA_TRY(steps.read(operation, reading, out));
+        if (reading.refusal.has_value()) {
+          results.resize(size);
+          codec::write_refusal(*reading.refusal, out);
+          return {};
+        }
+      }
       // A command that names one large key many times would fill the memory.
       if (results.size() > kReadBytesMax) {
         return base::fail(base::ErrorCode::too_large, "the answer to one command");
@@ -120,6 +133,7 @@ class StateMachine::Impl {
 
   ShardState state;
   Operations operations;
+  Steps steps;
   Sessions sessions;
   Applier applier;
   Maintenance maintenance;
@@ -144,9 +158,9 @@ base::Status StateMachine::apply(std::span<const port::LogEntry> entries, ApplyL
 }
 
 base::Status StateMachine::read(base::ByteView encoded_command, std::string& results,
-                                ReadClock* clock) {
+                                ReadClock* clock, Claimed claimed) {
   const std::size_t size = results.size();
-  base::Status status = impl_->read(encoded_command, results, clock);
+  base::Status status = impl_->read(encoded_command, results, clock, claimed);
   if (!status.has_value()) {
     results.resize(size);
   }
@@ -164,8 +178,8 @@ base::Result<std::unique_ptr<Trial>> StateMachine::begin_trial(base::WallTime lo
   if (!impl_->state.is_writing()) {
     OSTRAKA_TRY(impl_->state.settle());  // nothing new while the engine refuses what waits
   }
-  return std::make_unique<TrialLayer>(impl_->state, impl_->operations, impl_->sessions,
-                                      impl_->loads, log_time);
+  return std::make_unique<TrialLayer>(impl_->state, impl_->steps, impl_->sessions, impl_->loads,
+                                      log_time);
 }
 
 base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, std::string& next,
@@ -236,6 +250,10 @@ void StateMachine::forget(std::uint64_t awaited) { impl_->state.awaited.remove(a
 // then.
 std::string StateMachine::expired_command(base::WallTime now, std::size_t max) {
   return impl_->maintenance.expired_command(now, max).value_or(std::string());
+}
+
+Unfinished StateMachine::unfinished(base::WallTime now, std::size_t max) const {
+  return impl_->steps.unfinished(now, max);
 }
 
 bool StateMachine::has_expired_sessions(base::WallTime now) const {

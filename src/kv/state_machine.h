@@ -121,8 +121,12 @@ struct AppliedState {
   model::ClusterVersion cluster_version = model::kClusterVersionFirst;
 };
 
-struct KeyCount;  // key_count.h
-class Trial;      // trial.h
+struct KeyCount;    // key_count.h
+class Trial;        // trial.h
+struct Unfinished;  // unfinished.h
+
+// Of a read: whether it is refused where a transaction has staged writes that may be committed.
+enum class Claimed : bool { ignored, heeded };
 
 // Reads of keys that did not wait for the engine, and memory in use.
 struct CacheStatus {
@@ -175,7 +179,7 @@ class StateMachine {
   // applied log time. Only the log may end it, else it could come back: apply an entry of at least
   // that log time, then read again.
   [[nodiscard]] base::Status read(base::ByteView encoded_command, std::string& results,
-                                  ReadClock* clock = nullptr);
+                                  ReadClock* clock = nullptr, Claimed claimed = Claimed::heeded);
 
   // What the next entries, with this log time, would do. Errors: busy, while the engine refuses
   // what was applied before: ask again soon; io_error, disk_full, corruption.
@@ -220,6 +224,8 @@ class StateMachine {
   // remove_expired operations; empty when there is nothing to do. The leader proposes it. `read
   // now` lets the leader look ahead of applied log time. Hashes with such fields are among them.
   [[nodiscard]] std::string expired_command(base::WallTime now, std::size_t max);
+  // What transactions over shards have left here, by the log time `now`; about `max` of them.
+  [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const;
   // Whether a session ends as soon as the log time reaches `now`: in an idle shard only an entry of
   // the leader moves it there.
   [[nodiscard]] bool has_expired_sessions(base::WallTime now) const;

@@ -29,7 +29,8 @@ class Trial {
                                                                  model::Serial first,
                                                                  std::uint32_t count) = 0;
   // Executes a command of the entry and appends its results. Errors: malformed, format_unknown (it
-  // would do nothing, or stop the shard); stale_epoch: the state has moved on, and the trial is
+  // would do nothing, or stop the shard; or it is a step of a transaction over shards, which
+  // cannot be tried); stale_epoch: the state has moved on, and the trial is
   // over; io_error, corruption.
   [[nodiscard]] virtual base::Status execute(base::ByteView command, std::string& results) = 0;
 };

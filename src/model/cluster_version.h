@@ -21,6 +21,8 @@ inline constexpr ClusterVersion kClusterVersionRecovery{3};
 inline constexpr ClusterVersion kClusterVersionMerges{3};
 // The first one in which the directory keeps what operators order by hand.
 inline constexpr ClusterVersion kClusterVersionOrders{3};
+// The first one with transactions over shards.
+inline constexpr ClusterVersion kClusterVersionTransactions{3};
 // The highest one that this program knows. Version 2 brought the entry that raises the version,
 // larger entries and frames, and shards; version 3 what is named above.
 inline constexpr ClusterVersion kClusterVersionNewest{3};

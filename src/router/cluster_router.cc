@@ -1,10 +1,12 @@
 #include "router/cluster_router.h"
 
-#include "codec/operation.h"
+#include "router/internal/cluster_session.h"
+#include "router/internal/coordinator.h"
 #include "router/internal/frames.h"
+#include "router/internal/janitor.h"
+#include "router/internal/open_transaction.h"
 #include "router/internal/shard_routers.h"
 #include "router/internal/sharded_context.h"
-#include "router/internal/sharded_session.h"
 #include "router/internal/sharded_waits.h"
 
 #include <set>
@@ -12,36 +14,6 @@
 #include <utility>
 
 namespace ostraka::router {
-
-namespace {
-
-class ClusterSession final : public Session {
- public:
-  ClusterSession(NodeRouter& home, ShardedContext& context)
-      : home_(home.open_session()), context_(context) {}
-
-  // Whoever uses databases 0 to 15 pays for one look at the command.
-  void submit(Call& call) override {
-    if (!model::is_partitioned(codec::first_keyspace(call.command.view()))) {
-      home_->submit(call);
-      return;
-    }
-    if (sharded_ == nullptr) {
-      sharded_ = std::make_unique<ShardedSession>(context_);
-    }
-    sharded_->submit(call);
-  }
-  [[nodiscard]] std::size_t in_flight() const override {
-    return home_->in_flight() + (sharded_ == nullptr ? 0 : sharded_->in_flight());
-  }
-
- private:
-  std::unique_ptr<Session> home_;
-  ShardedContext& context_;
-  std::unique_ptr<ShardedSession> sharded_;
-};
-
-}  // namespace
 
 class ClusterRouter::Impl {
  public:
@@ -53,7 +25,8 @@ class ClusterRouter::Impl {
         home(executor, shards.at(options.shard), transport_ref, options),
         others(executor, shards, transport_ref, options),
         context(executor, others, home.load(), options),
-        waits(context) {}
+        waits(context),
+        coordinator(context, home, shards, waits) {}
 
   // The router of the shard if there is one. Most of what comes is for the home shard.
   [[nodiscard]] NodeRouter* find(model::ShardId shard) {
@@ -69,6 +42,8 @@ class ClusterRouter::Impl {
   ShardRouters others;
   ShardedContext context;
   ShardedWaits waits;
+  Coordinator coordinator;
+  Janitor janitor{coordinator};
   std::set<model::ShardId> led_here;
   bool map_is_trusted = false;
 };
@@ -143,7 +118,13 @@ bool ClusterRouter::knows_databases() const { return impl_->map_is_trusted; }
 NodeRouter& ClusterRouter::home() { return impl_->home; }
 
 std::unique_ptr<Session> ClusterRouter::open_session() {
-  return std::make_unique<ClusterSession>(impl_->home, impl_->context);
+  return std::make_unique<ClusterSession>(impl_->home, impl_->coordinator);
+}
+
+bool ClusterRouter::has_transactions() { return impl_->coordinator.is_available(); }
+
+std::unique_ptr<Transaction> ClusterRouter::begin_transaction() {
+  return impl_->coordinator.is_available() ? open_transaction(impl_->coordinator) : nullptr;
 }
 
 void ClusterRouter::wait(Waiter& waiter) {
@@ -197,6 +178,7 @@ void ClusterRouter::on_refused(model::ShardId shard, model::SessionId session,
 void ClusterRouter::on_leadership(model::ShardId shard, bool leads_here, model::NodeId leader) {
   if (leads_here) {
     impl_->led_here.insert(shard);
+    impl_->janitor.on_leading(shard);
   } else {
     impl_->led_here.erase(shard);
   }
@@ -206,6 +188,10 @@ void ClusterRouter::on_leadership(model::ShardId shard, bool leads_here, model::
 }
 
 void ClusterRouter::on_awaited(model::ShardId shard, const std::vector<std::uint64_t>& keys) {
+  if (keys.size() == 1 && keys.front() == kv::kAwaitedByTransactions &&
+      impl_->led_here.contains(shard)) {
+    impl_->janitor.watch(shard);
+  }
   if (NodeRouter* router = impl_->find(shard)) {
     router->on_awaited(shard, keys);
   }
@@ -242,13 +228,19 @@ void ClusterRouter::on_disconnected(model::NodeId peer) {
 void ClusterRouter::stop() {
   impl_->home.stop();
   impl_->context.stop();
+  impl_->coordinator.errands.stop();
 }
 
 RouterStatus ClusterRouter::status() const {
   RouterStatus status = impl_->home.status();
   impl_->others.add_to(status);
-  status.counters.busy += impl_->context.counters.busy;
-  status.counters.deadlines += impl_->context.counters.deadlines;
+  const RouterCounters& own = impl_->context.counters;
+  status.counters.busy += own.busy;
+  status.counters.deadlines += own.deadlines;
+  status.counters.transactions = own.transactions;
+  status.counters.conflicts = own.conflicts;
+  status.counters.turned_away = own.turned_away;
+  status.counters.settled = own.settled;
   return status;
 }
 

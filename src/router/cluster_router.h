@@ -2,9 +2,8 @@
 // and what lies between a command and the shards that have its keys.
 //
 // Commands on keyspaces of the home shard pass straight through to its NodeRouter. Others are taken
-// apart: a write whose keys are in one shard goes there; reads of several keys are asked of each
-// shard and put together in their order, atomic within a shard; a flush goes to every shard of the
-// keyspace. What a shard answers with wrong_shard was not done, and goes to the right one as soon
+// apart: one whose keys are in one shard goes there, any other becomes a transaction over its
+// shards. What a shard answers with wrong_shard was not done, and goes to the right one as soon
 // as the map says which that is, until the deadline. README.md has the order that is kept.
 //
 // Threads: one reactor. Ownership: everything passed in outlives the router. stop() before
@@ -57,6 +56,8 @@ class ClusterRouter final : public Router, public replica::SessionListener {
 
   // --- Router ---
   [[nodiscard]] std::unique_ptr<Session> open_session() override;
+  [[nodiscard]] bool has_transactions() override;
+  [[nodiscard]] std::unique_ptr<Transaction> begin_transaction() override;
   void wait(Waiter& waiter) override;
   void leave(Waiter& waiter) override;
   [[nodiscard]] base::WallTime log_time_now() override;

@@ -1,6 +1,7 @@
 #include "router/node_router.h"
 
 #include "base/assert.h"
+#include "codec/transaction.h"
 #include "router/internal/client_session.h"
 #include "router/internal/context.h"
 #include "router/internal/frames.h"
@@ -53,6 +54,7 @@ class NodeRouter::Impl final : public Context, public SessionOwner {
   void start(ClientSession& session, Call& call);
   void count_started(ClientSession& session, bool is_read);
   void start_waiting();
+  void turn_away_waiting(ClientSession& session);
   void start_later(ClientSession& session);
   [[nodiscard]] bool may_start_first(ClientSession& session);
   void cancel_waiting(ClientSession& session, base::ErrorCode code);
@@ -200,6 +202,11 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
   --load.calls;
   if (call.read_only && !call.in_log) {
     --session.reads;
+    if (!session.waiting.empty() && results.has_value() &&
+        codec::is_sole_failure(*results, codec::Failure::claimed)) [[unlikely]] {
+      session.turns_away = true;
+      start_later(session);
+    }
   } else if (session.writes-- > options.queue_calls_of_session) {
     --uncounted_writes_;
   }
@@ -225,13 +232,33 @@ void NodeRouter::Impl::start_waiting() {
     ready_.pop_back();
     // Starting a read may complete it, and the gateway may end the session then.
     starting_ = &session;
+    if (session.turns_away) [[unlikely]] {
+      turn_away_waiting(session);
+    }
     while (starting_ != nullptr && !session.waiting.empty() && may_start_first(session)) {
       start(session, session.take_waiting());
+      if (starting_ != nullptr && session.turns_away) [[unlikely]] {
+        turn_away_waiting(session);  // a read here is answered at once
+      }
     }
     if (starting_ != nullptr) {
       session.ready_queued = false;
       starting_ = nullptr;
     }
+  }
+}
+
+void NodeRouter::Impl::turn_away_waiting(ClientSession& session) {
+  std::string refusal;
+  codec::ResultWriter out(refusal);
+  codec::write_refusal({.is_of_follower = true, .key = {}}, out);
+  while (starting_ != nullptr && !session.waiting.empty()) {
+    Call& call = session.take_waiting();
+    count_started(session, call.read_only);
+    finish(session, call, base::ByteView(refusal));
+  }
+  if (starting_ != nullptr) {
+    session.turns_away = false;
   }
 }
 

@@ -79,6 +79,16 @@ class Session {
   [[nodiscard]] virtual std::size_t in_flight() const = 0;
 };
 
+// Calls that take effect together, at the commit, or not at all. Each sees the earlier ones.
+// Nothing is held before the commit, so destruction is the rollback. After a call that has failed,
+// all later ones fail in the same way; `conflict`: a key that it has used was changed by somebody
+// else.
+class Transaction : public Session {
+ public:
+  // Behind the calls before it. The command of `call` does not count, and its results are empty.
+  virtual void commit(Call& call) = 0;
+};
+
 class Router {
  public:
   Router() = default;
@@ -87,6 +97,10 @@ class Router {
   virtual ~Router() = default;
 
   [[nodiscard]] virtual std::unique_ptr<Session> open_session() = 0;
+  // Whether a command may have keys anywhere: all members understand transactions over shards.
+  [[nodiscard]] virtual bool has_transactions() { return false; }
+  // Null without them.
+  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_transaction() { return nullptr; }
   // Tells the waiter when it is its turn. Once more: it goes on waiting where it was in the order,
   // after a turn that gave it nothing. Has no deadline; leave() ends it.
   virtual void wait(Waiter& waiter) = 0;

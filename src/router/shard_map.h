@@ -23,6 +23,10 @@ class ShardMap {
   // Null when there is none. Pointers live as long as the map.
   [[nodiscard]] const model::KeyspaceRecord* keyspace(model::KeyspaceId id) const;
   [[nodiscard]] const model::KeyspaceRecord* database(std::uint32_t number) const;
+  // It was there. A map that lacks a keyspace may also be older than it.
+  [[nodiscard]] bool was_dropped(model::KeyspaceId id) const {
+    return model::is_partitioned(id) && id < directory_.next_keyspace && keyspace(id) == nullptr;
+  }
   // In order, without gaps; empty when the keyspace is unknown.
   [[nodiscard]] std::span<const model::ShardRecord> shards(model::KeyspaceId keyspace) const;
   // Whose interval has the position; null when the keyspace is unknown.

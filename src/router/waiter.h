@@ -17,6 +17,10 @@
 
 namespace ostraka::router {
 
+// In place of a type that has elements: a transaction waits for its turn at a key. Its mark is its
+// identifier.
+inline constexpr codec::DataType kWaitsForClaim = codec::DataType::string;
+
 // Any of these keys is to have elements.
 struct Wish {
   model::KeyspaceId keyspace;

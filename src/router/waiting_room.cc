@@ -192,6 +192,11 @@ std::optional<std::uint64_t> WaitingRoom::elements_of(const Queue& queue) const 
                  .number = static_cast<std::int64_t>(queue.called + queue.waiting.size()),
                  .key = queue.id->key,
                  .value = queue.id->mark});
+  } else if (queue.id->type == kWaitsForClaim) {
+    builder.add({.code = codec::OpCode::has_turn,
+                 .keyspace = queue.id->keyspace,
+                 .key = queue.id->key,
+                 .value = queue.id->mark});
   } else {
     builder.add({.code = codec::OpCode::element_count,
                  .keyspace = queue.id->keyspace,
@@ -207,6 +212,10 @@ std::optional<std::uint64_t> WaitingRoom::elements_of(const Queue& queue) const 
   }
   if (value.kind == codec::ValueKind::integer) {
     return static_cast<std::uint64_t>(value.integer);
+  }
+  // A transaction may have committed an element. Who is called waits for it as any command does.
+  if (codec::is_sole_failure(results, codec::Failure::claimed)) {
+    return 1;
   }
   const bool is_other_type = value.kind == codec::ValueKind::failure &&
                              value.integer == static_cast<std::int64_t>(codec::Failure::wrong_type);

@@ -308,7 +308,7 @@ base::Status Applier::execute(base::ByteView command, model::LogIndex index) {
     return {};
   }
   codec::ResultWriter out(reply_);
-  return operations_.execute(decoded_, index + state_.merge.version_offset, out);
+  return steps_.execute(decoded_, index + state_.merge.version_offset, out);
 }
 
 base::Status Applier::tell_again(const codec::EntryHeader& header, const SessionHead& head,
@@ -353,6 +353,9 @@ void Applier::deliver(ApplyListener& listener) {
   drop();
   if (state_.awaited.has_written()) {
     listener.on_awaited(state_.awaited.take_written());
+  }
+  if (state_.claims.take_news()) {
+    listener.on_awaited({kAwaitedByTransactions});
   }
   if (state_.changes.has_any()) {
     state_.changes.tell();

@@ -6,9 +6,9 @@
 #include "base/result.h"
 #include "codec/entry.h"
 #include "codec/operation.h"
-#include "kv/internal/operations.h"
 #include "kv/internal/sessions.h"
 #include "kv/internal/shard_state.h"
+#include "kv/internal/steps.h"
 #include "port/log_store.h"
 
 #include <cstdint>
@@ -21,8 +21,8 @@ namespace ostraka::kv {
 
 class Applier {
  public:
-  Applier(ShardState& state, Operations& operations, Sessions& sessions)
-      : state_(state), operations_(operations), sessions_(sessions) {}
+  Applier(ShardState& state, Steps& steps, Sessions& sessions)
+      : state_(state), steps_(steps), sessions_(sessions) {}
 
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
@@ -68,7 +68,7 @@ class Applier {
   void deliver(ApplyListener& listener);
 
   ShardState& state_;
-  Operations& operations_;
+  Steps& steps_;
   Sessions& sessions_;
   std::vector<codec::Operation> decoded_;
   std::string reply_;

@@ -2,6 +2,7 @@
 
 #include "base/planted_bug.h"
 #include "codec/collection.h"
+#include "codec/transaction.h"
 #include "versioned/history.h"
 #include "versioned/key.h"
 
@@ -64,8 +65,7 @@ bool Extent::holds_key(base::ByteView key) const {
 }
 
 bool Extent::holds_in_detail(const codec::Operation& operation) const {
-  if (operation.code == OpCode::log_time || operation.code == OpCode::touch ||
-      operation.code == OpCode::script_done) {
+  if (codec::has_no_key(operation.code) || operation.code == OpCode::script_done) {
     return true;  // of no keyspace, or its commands are judged one by one
   }
   return holds_part_of(operation.keyspace) &&
@@ -77,7 +77,8 @@ bool Extent::holds_positions(const codec::Operation& operation) const {
   if (operation.code == OpCode::random_key || operation.code == OpCode::flush_keyspace) {
     return true;  // of the shard's own keys
   }
-  if (operation.code == OpCode::scan || operation.code == OpCode::count) {
+  if (operation.code == OpCode::scan || operation.code == OpCode::count ||
+      operation.code == OpCode::seal) {
     return bounds_->holds(operation.key);
   }
   if (operation.code == OpCode::scan_reverse) {  // begins below key2

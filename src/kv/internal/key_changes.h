@@ -16,6 +16,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace ostraka::kv {
@@ -34,6 +35,7 @@ class KeyChanges {
   // Only between these two anything is noted: trials and maintenance concern nobody.
   void begin();
   void end() { is_on_ = false; }
+  bool exchange_on(bool is_on) { return std::exchange(is_on_, is_on); }
   [[nodiscard]] bool is_on() const { return is_on_; }
   // Whether a key that is overwritten unseen has to be looked at for its event.
   [[nodiscard]] bool wants(EventKind kind) const {

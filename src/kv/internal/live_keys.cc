@@ -156,6 +156,7 @@ void LiveKeys::remove(Slot& slot) {
   }
   release(slot);
   state_.awaited.note(slot.key);  // consumers of a stream that is gone wait in vain
+  state_.note_removal(slot.hash);
   slot.present = false;
   slot.dirty = true;
   slot.emitted = false;

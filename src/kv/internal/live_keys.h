@@ -53,6 +53,7 @@ class LiveKeys {
   void release(const Slot& slot);
   // The stored key that was spoken of last.
   [[nodiscard]] const std::string& selected() const { return key_; }
+  [[nodiscard]] std::uint64_t selected_hash() const { return hash_; }
 
   [[nodiscard]] ShardState& state() { return state_; }
 

@@ -135,6 +135,9 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     }
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
+    if (state_.claims.is_staged(state_.extent.key_at(key.user_key))) {
+      continue;  // it would be proposed again and again, in vain
+    }
     due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
                    .key = std::string(state_.extent.key_at(key.user_key)),
                    .loses_fields = ending == Ending::fields});

@@ -64,6 +64,8 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
     own.version_offset = std::max(own.version_offset, merge.version - index.value());
   }
   state.set_merge(own);
+  state.note_removals();
+  OSTRAKA_TRY(state.claims.adopt(state.engine, merge.other));
   model::ShardBounds bounds = *state.extent.bounds();
   const std::string begin = std::exchange(bounds.upper, merge.bounds.upper);
   bounds.epoch = std::max(bounds.epoch, merge.bounds.epoch).next();
@@ -82,16 +84,18 @@ bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
   if (!own.has_value() || merge.other == state.shard) {
     return false;
   }
+  const bool is_sealed = state.claims.seal().has_value();  // its bounds have to stay
   switch (merge.step) {
     case codec::MergeStep::freeze:
-      return !frozen.has_value() && !own->lower.empty();
+      return !frozen.has_value() && !is_sealed && !own->lower.empty();
     case codec::MergeStep::thaw:
       return frozen.has_value() && !frozen->absorbed && frozen->at == merge.frozen_at;
     case codec::MergeStep::renounce:
       return !frozen.has_value() && own->epoch == merge.epoch;
     case codec::MergeStep::absorb:
-      return !frozen.has_value() && own->epoch == merge.epoch && !own->upper.empty() &&
-             own->keyspace == merge.bounds.keyspace && own->upper == merge.bounds.lower &&
+      return !frozen.has_value() && !is_sealed && own->epoch == merge.epoch &&
+             !own->upper.empty() && own->keyspace == merge.bounds.keyspace &&
+             own->upper == merge.bounds.lower &&
              state.applied.configuration_index == merge.configuration;
   }
   return false;

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/collection.h"
+#include "codec/transaction.h"
 
 #include <algorithm>
 
@@ -16,21 +17,26 @@ using codec::OpCode;
 
 base::Status Operations::execute(std::span<const Operation> operations, model::LogIndex index,
                                  Writer& out) {
-  index_ = index;
-  state_.set_version(index);
   if (!holds_all(operations)) {
     out.failure(Failure::wrong_shard);
     return {};
   }
+  OSTRAKA_ASSIGN(const bool passed, pass_guards(operations, out));
+  return passed ? perform_all(operations, index, out) : base::Status();
+}
+
+base::Result<bool> Operations::pass_guards(std::span<const Operation> operations, Writer& out) {
   OSTRAKA_ASSIGN(const Operation* const guard, failing_guard(operations));
   if (guard != nullptr) {
-    if (guard->code != OpCode::set_if_absent_all) {
-      out.aborted();
-    } else {
-      out.integer(0);
-    }
-    return {};
+    guard->code != OpCode::set_if_absent_all ? out.aborted() : out.integer(0);
   }
+  return guard == nullptr;
+}
+
+base::Status Operations::perform_all(std::span<const Operation> operations, model::LogIndex index,
+                                     Writer& out) {
+  index_ = index;
+  state_.set_version(index);
   if (state_.changes.is_on()) [[unlikely]] {
     return perform_watched(operations, out);
   }
@@ -171,7 +177,9 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
   if (operation.code == OpCode::script_done) {
     return script_done(operation, out);
   }
-  if (operation.code == OpCode::run_script) {  // the leader's replica runs it
+  // The leader's replica runs the one, and the others have their places in a command (steps.h).
+  if (operation.code == OpCode::run_script || codec::is_step(operation.code) ||
+      operation.code == OpCode::value_of || operation.code == OpCode::put_value) {
     out.failure(Failure::bad_arguments);
     return {};
   }
@@ -214,6 +222,18 @@ base::Result<std::uint64_t> Operations::version_of(const Operation& operation, b
   const bool changes_with_time =
       live.type == static_cast<std::uint8_t>(codec::DataType::hash) && has_attributes(live.value);
   return changes_with_time ? collections_.version_of_hash(operation, written) : written;
+}
+
+// A key that has expired has its version until it is removed.
+base::Result<std::int64_t> Operations::stamp_of(const Operation& operation) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
+  if (!present) {
+    const std::uint64_t removal = state_.last_removal(keys_.selected_hash());
+    return -static_cast<std::int64_t>(std::max(live.version, removal));
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
+  return static_cast<std::int64_t>(version);
 }
 
 // What one key tells about itself.

@@ -90,6 +90,14 @@ class Operations {
   // guards, then does the operations in order.
   [[nodiscard]] base::Status execute(std::span<const codec::Operation> operations,
                                      model::LogIndex index, codec::ResultWriter& out);
+  // The three parts of that. A guard that does not hold writes the answer of the whole command.
+  [[nodiscard]] bool holds_all(std::span<const codec::Operation> operations) const;
+  [[nodiscard]] base::Result<bool> pass_guards(std::span<const codec::Operation> operations,
+                                               codec::ResultWriter& out);
+  [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
+                                         model::LogIndex index, codec::ResultWriter& out);
+  // What key_stamp says of the operation's key.
+  [[nodiscard]] base::Result<std::int64_t> stamp_of(const codec::Operation& operation);
   // One read (codec::is_read) of what the shard holds.
   [[nodiscard]] base::Status read(const codec::Operation& operation, codec::ResultWriter& out);
   // As StateMachine::count_keys().
@@ -100,7 +108,6 @@ class Operations {
   using Operation = codec::Operation;
   using Writer = codec::ResultWriter;
 
-  [[nodiscard]] bool holds_all(std::span<const Operation> operations) const;
   // The guard that fails first, or null.
   [[nodiscard]] base::Result<const Operation*> failing_guard(std::span<const Operation> operations);
   // Says which keys that changes, and why.

@@ -66,6 +66,8 @@ base::Status ShardState::load() {
   emitted_ = applied.index;
   OSTRAKA_TRY(load_configuration());
   OSTRAKA_TRY(load_bounds());
+  removals_.fill(applied.index.value() + merge.version_offset);
+  OSTRAKA_TRY(claims.load(engine));
   return keyspaces.load(engine, shard);
 }
 
@@ -177,6 +179,26 @@ base::Status ShardState::load_unindexed() {
   }
   unindexed = in.rest();
   return {};
+}
+
+ShardState::Observers ShardState::begin_trying() {
+  is_trying_ = true;
+  return {.clock = std::exchange(read_clock_, nullptr),
+          .is_reading = std::exchange(reading_, false),
+          .notes_changes = changes.exchange_on(false)};
+}
+
+void ShardState::end_trying(const Observers& observers) {
+  is_trying_ = false;
+  read_clock_ = observers.clock;
+  reading_ = observers.is_reading;
+  changes.exchange_on(observers.notes_changes);
+}
+
+void ShardState::note_removals() {
+  if (!is_trying_) {
+    removals_.fill(applied.index.next().value() + merge.version_offset);
+  }
 }
 
 void ShardState::set_void(bool batch_is, bool leaving_is) {
@@ -334,6 +356,7 @@ void ShardState::emit_pending() {
   emit_index_changes();
   elements.emit(*batch);
   replies.emit(*batch);
+  claims.emit(*batch);
   if (emitted_ != applied.index) {
     emit_applied();
   }

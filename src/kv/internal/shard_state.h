@@ -7,6 +7,7 @@
 #include "base/planted_bug.h"
 #include "base/result.h"
 #include "kv/internal/awaited_keys.h"
+#include "kv/internal/claims.h"
 #include "kv/internal/elements.h"
 #include "kv/internal/extent.h"
 #include "kv/internal/key_changes.h"
@@ -20,6 +21,7 @@
 #include "versioned/key.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -119,6 +121,26 @@ class ShardState {
     return read_clock_ == nullptr ? applied.log_time
                                   : std::max(applied.log_time, read_clock_->log_time());
   }
+  // Between the two, writes are only tried (overlay.h).
+  struct Observers {
+    ReadClock* clock;
+    bool is_reading;
+    bool notes_changes;
+  };
+  [[nodiscard]] Observers begin_trying();
+  void end_trying(const Observers& observers);
+  // A version that the key with this hash has not been removed behind. No part of the state: by it
+  // a reader knows that an absent key was not there in between.
+  [[nodiscard]] std::uint64_t last_removal(std::uint64_t hash) const {
+    return removals_[hash % removals_.size()];
+  }
+  void note_removal(std::uint64_t hash) {
+    if (!is_trying_) {
+      removals_[hash % removals_.size()] = version_.value();
+    }
+  }
+  // Any key may have been removed by the entry that is being applied.
+  void note_removals();
   [[nodiscard]] versioned::KeyPrefix prefix(model::KeyspaceId keyspace) const {
     return keyspaces.prefix(keyspace);
   }
@@ -134,7 +156,7 @@ class ShardState {
   Keyspaces keyspaces;
   Pending pending;
   Pending leaving;      // older than `pending`: what the engine is taking, or refused
-  Pending below_trial;  // what is leaving while a trial has its turn (trial_layer.h); else empty
+  Pending below_trial;  // what is leaving while a trial has its turn (overlay.h); else empty
   Elements elements;
   Orphans orphans;
   UnwrittenReplies replies{shard};
@@ -145,6 +167,7 @@ class ShardState {
   KeyChanges changes{shard, options.watcher, keyspaces, extent};
   std::unique_ptr<port::WriteBatch> batch;
   MergeRecord merge;
+  Claims claims{shard};
   // Where the building of the expiry index goes on; none: it is whole.
   std::optional<std::string> unindexed;
   // No entry of the expiry index has an earlier deadline.
@@ -171,6 +194,8 @@ class ShardState {
   ReadClock* read_clock_ = nullptr;   // of the read that is under way
   mutable bool met_overdue_ = false;  // by it
   bool reading_ = false;
+  bool is_trying_ = false;
+  std::array<std::uint64_t, 64> removals_{};
   std::uint64_t epoch_ = 0;  // of the engine, at load()
   base::BudgetShare waiting_share_{options.write_behind_budget};
   std::vector<Slot*> order_;

@@ -1,5 +1,6 @@
 #include "kv/internal/split.h"
 
+#include "base/planted_bug.h"
 #include "codec/configuration.h"
 #include "codec/directory.h"
 #include "kv/internal/meta_record.h"
@@ -49,9 +50,10 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   const std::optional<model::ShardBounds>& present = state.extent.bounds();
   const bool is_late =
       split.epoch != model::Epoch() && present.has_value() && split.epoch != present->epoch;
-  if (!present.has_value() || is_late || state.extent.frozen() || split.at <= present->lower ||
-      (!present->upper.empty() && split.at >= present->upper) || split.child == state.shard ||
-      split.child <= model::kHomeShard) {
+  // Who has sealed the shard knows it by its bounds.
+  if (!present.has_value() || is_late || state.claims.seal().has_value() || state.extent.frozen() ||
+      split.at <= present->lower || (!present->upper.empty() && split.at >= present->upper) ||
+      split.child == state.shard || split.child <= model::kHomeShard) {
     return false;
   }
   // Keys of the child that wait for the engine go in front of its records: later this shard does
@@ -65,6 +67,13 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
 
   put_beginning(state, split.child, child, state.applied.configuration, index);
   state.set_bounds(std::move(own));
+  const model::ShardId heir =
+      planted(base::PlantedBug::kv_claims_lost_in_split) ? state.shard : split.child;
+  state.claims.hand_over(*state.batch, heir, [&](base::ByteView key) {
+    std::string position;
+    state.extent.append_position(position, key);
+    return position >= split.at;
+  });
   return true;
 }
 
@@ -78,6 +87,7 @@ void put_successor(ShardState& state, model::ShardId successor,
   model::ShardBounds bounds = *state.extent.bounds();
   bounds.epoch = bounds.epoch.next();
   put_beginning(state, successor, bounds, members, state.applied.index);
+  state.claims.copy_to(*state.batch, successor);
 }
 
 }  // namespace ostraka::kv

@@ -113,6 +113,11 @@ base::Result<std::uint64_t> hash_state(ShardState& state, Sessions& sessions) {
     writer.varint(state.merge.freeze.has_value() ? state.merge.freeze->at.value() : 0);
   }
   chain.add(piece);
+  state.claims.visit_rows([&](base::ByteView key, base::ByteView value) {
+    writer.bytes(key);
+    writer.bytes(value);
+    chain.add(piece);
+  });
   if (state.extent.frozen()) {  // some replicas have its keys yet, of others a neighbour has them
     OSTRAKA_TRY(add_sessions(sessions, chain));
     return chain.value();

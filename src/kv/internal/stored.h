@@ -23,6 +23,10 @@ enum class MetaKind : std::uint8_t {
   unindexed = 4,  // only while the expiry index is being built
   merge = 5,      // what merging has left in the shard
   grave = 6,      // nothing else is left of a shard that was merged: its log counts for nothing
+  claims = 7,     // of a key, by transactions over shards
+  decision = 8,   // of such a transaction
+  seal = 9,       // of all keys, by one that empties the keyspace
+  refusals = 10,  // of plain commands that met a claim
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

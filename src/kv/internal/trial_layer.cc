@@ -7,26 +7,26 @@
 
 namespace ostraka::kv {
 
-TrialLayer::TrialLayer(ShardState& state, Operations& operations, const Sessions& sessions,
+TrialLayer::TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions,
                        const std::uint64_t& loads, base::WallTime log_time)
     : state_(state),
-      operations_(operations),
+      steps_(steps),
       sessions_(sessions),
       loads_now_(loads),
       loads_(loads),
       applied_(state.applied.index),
       index_(state.applied.index),
-      keyspaces_(state.keyspaces),
-      batch_(state.engine.new_batch()),
-      deadline_min_(state.deadline_min),
+      overlay_(state),
+      refusals_(state.claims.refusals),
       log_time_(std::max(state.applied.log_time, log_time)) {}
 
 std::optional<model::Serial> TrialLayer::begin_entry(model::SessionId session, model::Serial first,
                                                      std::uint32_t count) {
   index_ = index_.next();
-  enter();
-  state_.begin_entry();
-  leave();
+  {
+    const Overlay::Turn turn(overlay_, log_time_);
+    state_.begin_entry();
+  }
   auto tried = tried_.find(session);
   if (tried == tried_.end()) {
     const auto last = sessions_.last_serial(session, log_time_);
@@ -49,7 +49,7 @@ base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
     return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
   }
   OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
-  if (!understood) {
+  if (!understood || codec::changes_claims(command)) {  // claims have no overlay
     return base::fail(base::ErrorCode::malformed, "command");
   }
   codec::ResultWriter out(results);
@@ -57,9 +57,10 @@ base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
     out.failure(codec::Failure::wrong_shard);
     return {};
   }
-  enter();
-  base::Status status = operations_.execute(decoded_, index_ + state_.merge.version_offset, out);
-  leave();
+  const Overlay::Turn turn(overlay_, log_time_);
+  std::swap(state_.claims.refusals, refusals_);
+  base::Status status = steps_.execute(decoded_, index_ + state_.merge.version_offset, out);
+  std::swap(state_.claims.refusals, refusals_);
   return status;
 }
 
@@ -69,29 +70,6 @@ bool TrialLayer::empties_piece() const {
   return state_.extent.bounds().has_value() &&
          std::ranges::find(decoded_, codec::OpCode::flush_keyspace, &codec::Operation::code) !=
              decoded_.end();
-}
-
-void TrialLayer::enter() {
-  std::swap(state_.leaving, state_.below_trial);
-  std::swap(state_.pending, state_.leaving);
-  state_.elements.begin_trial(elements_);
-  exchange();
-}
-
-void TrialLayer::leave() {
-  exchange();
-  state_.elements.end_trial(elements_);
-  std::swap(state_.pending, state_.leaving);
-  std::swap(state_.leaving, state_.below_trial);
-}
-
-void TrialLayer::exchange() {
-  std::swap(state_.pending, pending_);
-  state_.orphans.swap(orphans_);
-  std::swap(state_.keyspaces, keyspaces_);
-  std::swap(state_.batch, batch_);
-  std::swap(state_.deadline_min, deadline_min_);
-  std::swap(state_.applied.log_time, log_time_);
 }
 
 }  // namespace ostraka::kv

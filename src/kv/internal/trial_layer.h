@@ -1,17 +1,15 @@
-// A trial: a layer of its own over what waits for the engine.
+// A trial: commands are executed in an overlay, as the next entries would be.
 //
-// While a command is tried, `pending` is the trial's and the other layers move down by one. So
-// operations work as always, and none of them asks whether it is a trial. Threads: the shard's
-// reactor.
+// Threads: the shard's reactor.
 #pragma once
 
-#include "kv/internal/operations.h"
+#include "kv/internal/overlay.h"
 #include "kv/internal/sessions.h"
 #include "kv/internal/shard_state.h"
+#include "kv/internal/steps.h"
 #include "kv/trial.h"
 
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -20,8 +18,8 @@ namespace ostraka::kv {
 class TrialLayer final : public Trial {
  public:
   // `loads` counts how often the state was loaded.
-  TrialLayer(ShardState& state, Operations& operations, const Sessions& sessions,
-             const std::uint64_t& loads, base::WallTime log_time);
+  TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions, const std::uint64_t& loads,
+             base::WallTime log_time);
 
   [[nodiscard]] std::optional<model::Serial> begin_entry(model::SessionId session,
                                                          model::Serial first,
@@ -29,13 +27,10 @@ class TrialLayer final : public Trial {
   [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
 
  private:
-  void enter();
-  void leave();
-  void exchange();
   [[nodiscard]] bool empties_piece() const;
 
   ShardState& state_;
-  Operations& operations_;
+  Steps& steps_;
   const Sessions& sessions_;
   const std::uint64_t& loads_now_;
   const std::uint64_t loads_;
@@ -43,15 +38,9 @@ class TrialLayer final : public Trial {
   model::LogIndex index_;
   std::map<model::SessionId, model::Serial> tried_;  // the last serials
   std::vector<codec::Operation> decoded_;
-
-  // What is exchanged with that of the state.
-  Pending pending_;
-  Elements::Tried elements_;
-  Orphans orphans_;
-  Keyspaces keyspaces_;
-  std::unique_ptr<port::WriteBatch> batch_;  // of flushes; nobody writes it
-  std::int64_t deadline_min_;
-  base::WallTime log_time_;
+  Overlay overlay_;
+  Refusals refusals_;  // exchanged with those of the state
+  const base::WallTime log_time_;
 };
 
 }  // namespace ostraka::kv

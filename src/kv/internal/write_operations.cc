@@ -244,6 +244,7 @@ void Operations::flush_keyspace(const Operation& operation, Writer& out) {
   } else {
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.batch);
   }
+  state_.note_removals();
   state_.awaited.note_all();  // consumers of its streams wait in vain
   state_.changes.note_all();
   out.ok();
@@ -253,6 +254,7 @@ void Operations::swap_keyspaces(const Operation& operation, Writer& out) {
   if (operation.keyspace != operation.keyspace2) {
     state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index_.value(),
                           *state_.batch);
+    state_.note_removals();
     state_.awaited.note_all();
     state_.changes.note_all();
   }
@@ -260,6 +262,11 @@ void Operations::swap_keyspaces(const Operation& operation, Writer& out) {
 }
 
 base::Status Operations::remove_expired(const Operation& operation, Writer& out) {
+  // What is staged will be done at the time when it was tried, and the key may have lived then.
+  if (state_.claims.is_staged(operation.key)) {
+    out.integer(0);
+    return {};
+  }
   OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
   const bool expired = slot->present && state_.expired(slot->end_ms);
   if (expired) {

@@ -218,8 +218,9 @@ void Reads::serve(Read& read) {
   std::string result = std::exchange(result_, {});
   result.clear();
   serving_ = &read;
-  const base::Status status =
-      env_.state_machine.read(read.command.view(), result, follows_clock(read) ? this : nullptr);
+  const base::Status status = env_.state_machine.read(
+      read.command.view(), result, follows_clock(read) ? this : nullptr,
+      read.kind == ReadKind::stale ? kv::Claimed::ignored : kv::Claimed::heeded);
   if (!status.has_value() && status.error().code == base::ErrorCode::too_stale &&
       env_.driver.leads()) {
     result_ = std::move(result);

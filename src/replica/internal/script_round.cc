@@ -2,6 +2,7 @@
 
 #include "codec/operation.h"
 #include "codec/result_value.h"
+#include "codec/transaction.h"
 #include "model/shard.h"
 
 #include <algorithm>
@@ -58,7 +59,7 @@ base::Result<bool> ScriptRound::go_on() {
 }
 
 bool ScriptRound::next_entry() {
-  if (at_ == entries_.size()) {
+  if (at_ == entries_.size() || (is_blind_ && entries_[at_].asked->scripts > 0)) {
     return false;
   }
   Ran& ran = entries_[at_++];
@@ -86,6 +87,9 @@ base::Result<bool> ScriptRound::next_command() {
   const bool executes = done_upto_.has_value() && serial_ > *done_upto_;
   serial_ = serial_.next();
   if (codec::is_only(command, codec::OpCode::run_script)) {
+    if (is_blind_) {
+      return false;
+    }
     --scripts_left_;
     if (executes) {
       OSTRAKA_TRY(begin_script(command));
@@ -94,7 +98,8 @@ base::Result<bool> ScriptRound::next_command() {
     }
     return true;
   }
-  if (executes && scripts_left_ > 0) {
+  is_blind_ = is_blind_ || (executes && scripts_left_ > 0 && codec::changes_claims(command));
+  if (executes && scripts_left_ > 0 && !is_blind_) {
     results_.clear();
     const base::Status tried = trial_->execute(command, results_);
     if (!tried.has_value() && tried.error().code != base::ErrorCode::malformed) {
@@ -112,25 +117,16 @@ base::Status ScriptRound::begin_script(base::ByteView command) {
     put(command);
     return {};
   }
-  if (model::is_partitioned(script.keyspace)) {
-    // The keys may have gone to another shard: a read in the log answers as that of any command.
-    const codec::Operation asks{
-        .code = codec::OpCode::exists, .keyspace = script.keyspace, .key = script.key};
-    codec::CommandBuilder builder;
-    builder.add(asks);
-    results_.clear();
-    OSTRAKA_TRY(trial_->execute(builder.take(), results_));
-    codec::ResultReader answer(results_);
-    codec::ResultValue value;
-    if (answer.next(value).value_or(false) && value.kind == codec::ValueKind::failure) {
-      put(asks);
-      return {};
-    }
+  const bool is_cut = model::is_partitioned(script.keyspace);
+  OSTRAKA_ASSIGN(const bool admitted, is_cut ? admit(script) : true);
+  if (!admitted) {
+    return {};
   }
   const Options& options = env_.options;
   view_ = std::make_unique<ScriptView>(
       *trial_, log_time_,
-      options.request_bytes_max - std::min(options.entry_bytes_max, options.request_bytes_max / 2));
+      options.request_bytes_max - std::min(options.entry_bytes_max, options.request_bytes_max / 2),
+      is_cut);
   run_ = env_.runner.begin(script.keyspace, script.value, *view_);
   writer_ = script.number;
   run_began_ = env_.executor.now();
@@ -139,16 +135,61 @@ base::Status ScriptRound::begin_script(base::ByteView command) {
   return run_script();
 }
 
+base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
+  // The keys may have gone to another shard: a read in the log answers as that of any command.
+  const codec::Operation asks{
+      .code = codec::OpCode::exists, .keyspace = script.keyspace, .key = script.key};
+  results_.clear();
+  OSTRAKA_TRY(trial_->execute(codec::command_of({&asks, 1}), results_));
+  if (codec::is_sole_failure(results_, codec::Failure::wrong_shard)) {
+    put(asks);
+    return false;
+  }
+  if (codec::is_sole_failure(results_, codec::Failure::claimed)) {
+    put({.code = codec::OpCode::script_done, .flags = codec::kScriptMetClaim, .key = script.key});
+    over_ = true;  // the trial has counted its refusal in another way than the entry will
+    return false;
+  }
+  if ((script.flags & codec::kScriptFollows) == 0) {
+    return true;
+  }
+  const codec::Operation follows{.code = codec::OpCode::follows,
+                                 .keyspace = script.keyspace,
+                                 .flags = codec::kFollowsAnyKey,
+                                 .number = script.number2};
+  results_.clear();
+  OSTRAKA_TRY(trial_->execute(codec::command_of({&follows, 1}), results_));
+  if (codec::is_sole_failure(results_, codec::Failure::claimed)) {
+    put({.code = codec::OpCode::script_done, .flags = codec::kScriptFollows});
+    is_blind_ = true;  // the entry turns more away than the trial knows
+    return false;
+  }
+  return true;
+}
+
+// Its router has it run again, here or over shards.
+void ScriptRound::turn_away_script() {
+  const std::optional<std::string> claimed = view_->claimed();
+  run_.reset();
+  view_.reset();
+  put({.code = codec::OpCode::script_done,
+       .flags = claimed.has_value() ? codec::kScriptMetClaim : codec::kScriptSpreads,
+       .key = claimed.has_value() ? base::ByteView(*claimed) : base::ByteView()});
+  over_ = true;  // the trial has what it wrote until then
+}
+
 base::Status ScriptRound::run_script() {
   if (std::exchange(killed_, false)) {
     end_script("it was killed");
     return {};
   }
   ++slices_;
-  if (run_->advance()) {
+  const bool has_ended = run_->advance();
+  if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
+    turn_away_script();
+  } else if (has_ended) {
     return finish_script();
-  }
-  if (is_late()) {
+  } else if (is_late()) {
     end_script("it ran for too long");
   }
   return {};

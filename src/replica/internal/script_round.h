@@ -60,7 +60,10 @@ class ScriptRound {
   [[nodiscard]] base::Result<bool> next_command();
   [[nodiscard]] bool next_entry();
   [[nodiscard]] base::Status begin_script(base::ByteView command);
+  // False: it was turned away, and the entry has its answer.
+  [[nodiscard]] base::Result<bool> admit(const codec::Operation& script);
   [[nodiscard]] base::Status run_script();
+  void turn_away_script();
   [[nodiscard]] base::Status finish_script();
   void end_script(base::ByteView why);
   void put(const codec::Operation& operation);
@@ -79,6 +82,9 @@ class ScriptRound {
   std::optional<model::Serial> done_upto_;    // none: the entry will do nothing
   std::string results_;
   bool over_ = false;
+  // A step of a transaction over shards has gone by, which cannot be tried: what it leaves is known
+  // to the next round only.
+  bool is_blind_ = false;
 
   // The script that is running. The view goes last.
   std::unique_ptr<ScriptView> view_;

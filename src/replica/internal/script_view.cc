@@ -3,6 +3,7 @@
 #include "codec/collection.h"
 #include "codec/operation.h"
 #include "codec/result_value.h"
+#include "codec/transaction.h"
 
 namespace ostraka::replica {
 namespace {
@@ -52,7 +53,14 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
   }
   const std::size_t before = results.size();
   base::Status status = trial_.execute(command, results);
-  if (status.has_value() && kind.writes && !is_refused(base::ByteView(results).substr(before))) {
+  const base::ByteView answer = base::ByteView(results).substr(before);
+  if (codec::is_sole_failure(answer, codec::Failure::claimed)) {
+    claimed_ = codec::read_refusal(answer).value_or(codec::Refusal()).key;
+    status = base::fail(base::ErrorCode::conflict);
+  } else if (may_spread_ && codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
+    status = base::fail(base::ErrorCode::conflict);
+  }
+  if (status.has_value() && kind.writes && !is_refused(answer)) {
     codec::append_item(effects_, command);
     if (effects_.size() > bytes_max_) {
       status = base::fail(base::ErrorCode::too_large, "what the script writes");

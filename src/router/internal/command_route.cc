@@ -2,6 +2,7 @@
 
 #include "codec/collection.h"
 #include "codec/position.h"
+#include "codec/transaction.h"
 
 #include <algorithm>
 #include <cstring>
@@ -15,13 +16,8 @@ namespace ostraka::router {
 
 namespace {
 
+using codec::is_about_many;
 using codec::OpCode;
-
-bool is_about_many(OpCode code) {
-  return code == OpCode::scan || code == OpCode::scan_reverse || code == OpCode::count ||
-         code == OpCode::random_key || code == OpCode::flush_keyspace ||
-         code == OpCode::swap_keyspaces;
-}
 
 // Of the length and both ends: the time does not grow with the key.
 KeyBits bit_of(base::ByteView position) {
@@ -61,15 +57,38 @@ const model::ShardRecord* shard_below(std::span<const model::ShardRecord> shards
 
 base::Result<const model::KeyspaceRecord*> find_keyspace(const ShardMap& map,
                                                          model::KeyspaceId id) {
-  if (!model::is_partitioned(id)) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      "databases 0 to 15 and others cannot be in one command");
-  }
   const model::KeyspaceRecord* record = map.keyspace(id);
   if (record == nullptr) {
     return base::fail(base::ErrorCode::not_found, "the database was removed");
   }
   return record;
+}
+
+base::Result<CommandRoute> route_of_walk(const ShardMap& map, const codec::Operation& operation) {
+  const model::KeyspaceId keyspace = operation.keyspace;
+  OSTRAKA_TRY(find_keyspace(map, keyspace));
+  if (operation.code == OpCode::random_key) {
+    return CommandRoute{.shard = {}, .keys = kAllKeys, .draws = true, .walks = true};
+  }
+  if (operation.code == OpCode::flush_keyspace) {
+    return CommandRoute{.shard = {}, .keys = kAllKeys, .several = true, .walks = true};
+  }
+  OSTRAKA_ASSIGN(CommandRoute route,
+                 route_to(operation.code == OpCode::scan_reverse
+                              ? shard_below(map.shards(keyspace), operation.key2)
+                              : map.find(keyspace, operation.key),
+                          kAllKeys));
+  route.walks = true;
+  return route;
+}
+
+void add_route(CommandRoute& whole, const CommandRoute& part) {
+  whole.keys |= part.keys;
+  whole.draws |= part.draws;
+  whole.walks |= part.walks;
+  whole.several |= part.several ||
+                   (!part.shard.is_none() && !whole.shard.is_none() && part.shard != whole.shard);
+  whole.shard = part.shard.is_none() ? whole.shard : part.shard;
 }
 
 using KeyOfKeyspace = std::pair<model::KeyspaceId, base::ByteView>;
@@ -80,7 +99,7 @@ std::optional<std::vector<KeyOfKeyspace>> keys_of(base::ByteView command) {
   codec::CommandReader reader(command);
   codec::Operation operation;
   while (reader.next(operation).value_or(false)) {
-    if (operation.code == OpCode::log_time || operation.code == OpCode::touch) {
+    if (codec::has_no_key(operation.code)) {
       continue;
     }
     if (is_about_many(operation.code) || operation.code == OpCode::run_script) {
@@ -108,6 +127,34 @@ bool have_common_key(base::ByteView command, base::ByteView other) {
   return !common.empty();
 }
 
+bool mixes_keyspaces(base::ByteView command) {
+  const bool is_one = command.size() > 1 && command[1] == 1;
+  if (is_one && !codec::is_only(command, OpCode::copy) &&
+      !codec::is_only(command, OpCode::run_script)) {
+    return false;
+  }
+  bool has_whole = false;
+  bool has_cut = false;
+  const auto note = [&](model::KeyspaceId keyspace) {
+    (model::is_partitioned(keyspace) ? has_cut : has_whole) = true;
+  };
+  codec::CommandReader reader(command);
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    if (codec::has_no_key(operation.code)) {
+      continue;
+    }
+    note(operation.keyspace);
+    note(operation.keyspace2.is_none() ? operation.keyspace : operation.keyspace2);
+    if (operation.code == OpCode::run_script) {
+      for (const codec::KeyName& name :
+           codec::decode_key_names(operation.key2).value_or(std::vector<codec::KeyName>())) {
+        note(name.keyspace);
+      }
+    }
+  }
+  return has_whole && has_cut;
+}
+
 base::Result<CommandRoute> RouteFinder::find(const ShardMap& map, base::ByteView command) {
   codec::CommandReader reader(command);
   codec::Operation operation;
@@ -118,11 +165,7 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map, base::ByteView
       break;
     }
     OSTRAKA_ASSIGN(const CommandRoute part, find(map, operation));
-    whole.keys |= part.keys;
-    whole.draws |= part.draws;
-    whole.several |= part.several ||
-                     (!part.shard.is_none() && !whole.shard.is_none() && part.shard != whole.shard);
-    whole.shard = part.shard.is_none() ? whole.shard : part.shard;
+    add_route(whole, part);
   }
   if (whole.shard.is_none()) {
     OSTRAKA_ASSIGN(const CommandRoute some, any(map, codec::first_keyspace(command)));
@@ -138,25 +181,16 @@ base::Result<CommandRoute> RouteFinder::any(const ShardMap& map, model::Keyspace
 base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
                                              const codec::Operation& operation) {
   const model::KeyspaceId keyspace = operation.keyspace;
-  if (operation.code == OpCode::log_time || operation.code == OpCode::touch) {
+  if (codec::has_no_key(operation.code)) {
     return CommandRoute{};
   }
-  OSTRAKA_TRY(find_keyspace(map, keyspace));
-  if (operation.code == OpCode::random_key) {
-    return CommandRoute{.shard = {}, .keys = kAllKeys, .draws = true};
-  }
-  if (operation.code == OpCode::flush_keyspace) {
-    return CommandRoute{.shard = {}, .keys = kAllKeys, .several = true};
-  }
-  if (operation.code == OpCode::scan_reverse) {
-    return route_to(shard_below(map.shards(keyspace), operation.key2), kAllKeys);
-  }
   if (is_about_many(operation.code)) {
-    return route_to(map.find(keyspace, operation.key), kAllKeys);
+    return model::is_partitioned(keyspace)
+               ? route_of_walk(map, operation)
+               : CommandRoute{.shard = model::kHomeShard, .keys = kAllKeys};
   }
-  if (operation.code == OpCode::run_script) {  // may use other keys than it says
-    OSTRAKA_ASSIGN(const CommandRoute route, find_key(map, keyspace, operation.key));
-    return CommandRoute{.shard = route.shard, .keys = kAllKeys};
+  if (operation.code == OpCode::run_script) {
+    return find_script(map, operation);
   }
   if (!codec::has_second_key(operation.code) && !codec::has_key_list(operation.code)) {
     return find_key(map, keyspace, operation.key);
@@ -164,27 +198,38 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
   return find_keys(map, operation);
 }
 
-// One operation is one shard's, with all of its keys.
 base::Result<CommandRoute> RouteFinder::find_keys(const ShardMap& map,
                                                   const codec::Operation& operation) {
   base::Result<CommandRoute> whole;
   codec::visit_keys(operation, [&](model::KeyspaceId keyspace, base::ByteView key) {
     const base::Result<CommandRoute> part = find_key(map, keyspace, key);
-    if (!part.has_value()) {
-      whole = part;
-    } else if (!whole->shard.is_none() && whole->shard != part->shard) {
-      whole = base::fail(base::ErrorCode::invalid_argument, "the keys are in different shards");
+    if (part.has_value()) {
+      add_route(*whole, *part);
     } else {
-      whole->shard = part->shard;
-      whole->keys |= part->keys;
+      whole = part;
     }
     return whole.has_value();
   });
   return whole;
 }
 
+base::Result<CommandRoute> RouteFinder::find_script(const ShardMap& map,
+                                                    const codec::Operation& script) {
+  OSTRAKA_ASSIGN(CommandRoute whole, find_key(map, script.keyspace, script.key));
+  OSTRAKA_ASSIGN(const std::vector<codec::KeyName> named, codec::decode_key_names(script.key2));
+  for (const codec::KeyName& name : named) {
+    OSTRAKA_ASSIGN(const CommandRoute part, find_key(map, name.keyspace, name.key));
+    add_route(whole, part);
+  }
+  whole.keys = kAllKeys;  // it may use other keys than it says
+  return whole;
+}
+
 base::Result<CommandRoute> RouteFinder::find_key(const ShardMap& map, model::KeyspaceId keyspace,
                                                  base::ByteView key) {
+  if (!model::is_partitioned(keyspace)) {
+    return CommandRoute{.shard = model::kHomeShard, .keys = bit_of(key)};
+  }
   OSTRAKA_ASSIGN(const model::KeyspaceRecord* record, find_keyspace(map, keyspace));
   position_.clear();
   codec::append_position(position_, record->partition, key);

@@ -1,7 +1,7 @@
 // Which shard a command belongs to, by a map.
 //
-// Errors: malformed, format_unknown; not_found: the keyspace is gone; invalid_argument: one
-// operation has keys in two shards, or a keyspace is whole; stale_epoch: the map has no shard yet.
+// Errors: malformed, format_unknown; not_found: the keyspace is gone; stale_epoch: the map has no
+// shard yet.
 // Threads: one; keeps a buffer between calls.
 #pragma once
 
@@ -26,7 +26,11 @@ struct CommandRoute {
   KeyBits keys = 0;
   bool several = false;  // shards have its keys, or what has to be removed
   bool draws = false;    // a key at random, which may be in any shard
+  bool walks = false;    // over keys of a keyspace that is cut, without naming them
 };
+
+// Whether it has keys of the home shard and of keyspaces that are cut.
+[[nodiscard]] bool mixes_keyspaces(base::ByteView command);
 
 // By the commands themselves; what has no key has all of its keyspace.
 [[nodiscard]] bool have_common_key(base::ByteView command, base::ByteView other);
@@ -43,6 +47,8 @@ class RouteFinder {
  private:
   [[nodiscard]] base::Result<CommandRoute> find_keys(const ShardMap& map,
                                                      const codec::Operation& operation);
+  [[nodiscard]] base::Result<CommandRoute> find_script(const ShardMap& map,
+                                                       const codec::Operation& script);
   [[nodiscard]] base::Result<CommandRoute> find_key(const ShardMap& map, model::KeyspaceId keyspace,
                                                     base::ByteView key);
 

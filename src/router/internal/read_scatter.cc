@@ -9,26 +9,6 @@
 
 namespace ostraka::router {
 
-namespace {
-
-// How many bytes the next value of `in` has, with all that is in it. Errors: malformed.
-base::Result<std::size_t> size_of_value(base::ByteView in) {
-  codec::ResultReader reader(in);
-  codec::ResultValue value;
-  std::size_t left = 1;
-  while (left > 0) {
-    OSTRAKA_ASSIGN(const bool more, reader.next(value));
-    if (!more) {
-      return base::fail(base::ErrorCode::malformed, "a shard answered too little");
-    }
-    --left;
-    left += value.kind == codec::ValueKind::array ? static_cast<std::size_t>(value.integer) : 0;
-  }
-  return in.size() - reader.remaining();
-}
-
-}  // namespace
-
 ReadScatter::ReadScatter(const std::vector<codec::Operation>& operations) {
   items_.reserve(operations.size());
   for (const codec::Operation& operation : operations) {
@@ -48,6 +28,9 @@ base::Result<model::ShardId> ReadScatter::shard_of(Item& item, const ShardMap& m
     }
   }
   OSTRAKA_ASSIGN(const CommandRoute route, finder.find(map, item.operation));
+  if (route.several) {
+    return base::fail(base::ErrorCode::invalid_argument, "the keys are in different shards");
+  }
   return route.shard;
 }
 
@@ -88,19 +71,17 @@ base::Result<std::vector<Piece>> ReadScatter::next_pieces(const ShardMap& map,
 
 base::Status ReadScatter::take(const Piece& piece, base::ByteView results) {
   for (const std::size_t i : piece.operations) {
-    OSTRAKA_ASSIGN(const std::size_t size, size_of_value(results));
+    OSTRAKA_ASSIGN(const base::ByteView value, codec::take_value(results));
     Item& item = items_[i];
-    const bool is_nil = results.front() == static_cast<char>(codec::ValueKind::nil);
+    const bool is_nil = codec::begins_with_nil(value);
     if (item.operation.code == codec::OpCode::random_key && is_nil &&
         ++item.empty_shards < item.shards) {
-      results.remove_prefix(size);
       continue;  // the next one may have a key
     }
     item.answered = true;
     item.offset = answers_.size();
-    item.size = size;
-    answers_.append(results.substr(0, size));
-    results.remove_prefix(size);
+    item.size = value.size();
+    answers_.append(value);
   }
   return {};
 }

@@ -15,6 +15,7 @@
 
 namespace ostraka::router {
 
+class CommandRun;
 class ShardedSession;
 struct Branch;
 struct RoutedCall;
@@ -55,6 +56,20 @@ struct RoutedState {
   KeyBits sent_behind = 0;  // keys of later calls that are in flight
   base::Instant retry_at;
   std::unique_ptr<Scattered> scattered;
+
+  // Where there are transactions over shards.
+  struct Horizon {
+    std::uint64_t map_number = 0;
+    std::uint64_t version = 0;
+  };
+  model::ShardId shard;          // by the map that it was looked up in last
+  bool walks = false;            // CommandRoute::walks
+  bool was_turned_away = false;  // and has not gone again
+  bool runs_alone = false;       // by a CommandRun, with no other call on its keys beside it
+  bool spreads = false;          // a script that has used keys of several shards
+  std::uint32_t claims_met = 0;
+  std::optional<Horizon> horizon;  // of a walk: what is staged later does not hold it up
+  std::shared_ptr<CommandRun> run;
 };
 
 struct RoutedCall : RoutedState {
@@ -64,7 +79,7 @@ struct RoutedCall : RoutedState {
 
   // Some of it goes again, to wherever the keys are then, or may have to.
   [[nodiscard]] bool holds_up() const {
-    return returned || (scattered != nullptr && scattered->holds_up);
+    return returned || run != nullptr || (scattered != nullptr && scattered->holds_up);
   }
 
   ShardCall whole;

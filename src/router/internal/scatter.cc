@@ -31,10 +31,11 @@ base::Result<std::unique_ptr<Scatter>> make_scatter(base::ByteView command, bool
   }
   const bool has_flush = std::ranges::any_of(operations, flushes);
   return base::fail(base::ErrorCode::invalid_argument,
-                    has_flush ? "a database that is cut into shards is emptied by a command of its "
-                                "own, not within a transaction"
-                              : "the keys to write are in several shards: keys with the same {tag} "
-                                "are in one");
+                    has_flush
+                        ? "a database that is cut into shards is emptied by a command of its "
+                          "own, not within a transaction"
+                        : "the keys to write are in several shards, and the cluster's version "
+                          "has no transactions over shards yet");
 }
 
 }  // namespace ostraka::router

@@ -10,6 +10,7 @@
 #include "peer/transport.h"
 #include "port/executor.h"
 #include "router/cluster_router.h"
+#include "router/internal/command_route.h"
 #include "router/node_router.h"
 #include "router/shard_map.h"
 
@@ -22,6 +23,14 @@ namespace ostraka::router {
 
 struct ShardEntry;
 
+// Of the calls that a branch has had since it last had none.
+struct BranchOrder {
+  std::uint64_t refusals = 0;  // of the shard, as far as known before the first of them
+  KeyBits written = 0;
+  KeyBits read = 0;
+  bool is_spent = false;  // one was turned away: so would be what follows
+};
+
 // A session with one shard. Has one client connection as long as something of it is in flight there
 // and another one afterwards, so that there are no more of them than calls.
 struct Branch {
@@ -29,12 +38,14 @@ struct Branch {
   ShardEntry* entry = nullptr;
   std::unique_ptr<Session> session;
   std::size_t calls = 0;
+  BranchOrder order;
 };
 
 struct ShardEntry {
   std::unique_ptr<NodeRouter> router;
   std::vector<std::unique_ptr<Branch>> idle;
   std::size_t taken = 0;                        // branches
+  std::uint64_t refusals = 0;                   // the highest count that the shard has told
   bool used = false;                            // since the last look
   base::Instant ends = base::Instant::never();  // the shard is gone from the map
 };

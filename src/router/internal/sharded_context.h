@@ -30,6 +30,7 @@ class ShardedContext {
 
   void set_map(std::shared_ptr<const ShardMap> now);
   [[nodiscard]] const ShardMap& map() const { return *map_; }
+  [[nodiscard]] bool has_keyspaces() const { return !map_->directory().keyspaces.empty(); }
   // One more whenever keys may be elsewhere than before.
   [[nodiscard]] std::uint64_t map_number() const { return map_number_; }
   [[nodiscard]] bool stopped() const { return stopped_; }

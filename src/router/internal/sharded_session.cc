@@ -2,7 +2,9 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
+#include "codec/collection.h"
 #include "codec/result_value.h"
+#include "router/internal/command_run.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,20 +17,31 @@ namespace {
 constexpr std::uint32_t kPauseDoublingsMax = 4;
 
 bool is_wrong_shard(const base::Result<base::ByteView>& results) {
-  if (!results.has_value() || results->empty() ||
-      results->front() != static_cast<char>(codec::ValueKind::failure)) {
-    return false;
-  }
-  codec::ResultReader reader(*results);
-  codec::ResultValue value;
-  return reader.next(value).value_or(false) &&
-         value.integer == static_cast<std::int64_t>(codec::Failure::wrong_shard) &&
-         !reader.next(value).value_or(true);
+  return results.has_value() && codec::is_sole_failure(*results, codec::Failure::wrong_shard);
 }
 
 bool may_be_done(const base::Result<base::ByteView>& results) {
   return results.has_value() ||
          base::certainty_of(results.error().code) == base::Certainty::indefinite;
+}
+
+// Reads that any copy may answer are of no one moment anyway, unless one operation needs several
+// keys.
+bool needs_transaction(const Call& call, const CommandRoute& route) {
+  if (route.walks) {
+    return !call.read_only && !planted(base::PlantedBug::router_flush_by_shard);
+  }
+  if (!call.read_only || call.consistency.kind == ConsistencyKind::linearizable ||
+      mixes_keyspaces(call.command.view())) {
+    return true;
+  }
+  codec::CommandReader reader(call.command.view());
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    if (codec::has_key_list(operation.code)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -50,6 +63,10 @@ ShardedSession::~ShardedSession() {
     context_.routers.give_back(std::move(branch));
   }
   while (first_ != nullptr) {
+    if (first_->run != nullptr) {
+      first_->run->abandon();
+      first_->sent = false;
+    }
     finish(*first_, base::fail(base::ErrorCode::cancelled));
   }
 }
@@ -76,6 +93,7 @@ void ShardedSession::submit(Call& call) {
   link(routed, call);
   if (calls_ == 1) {
     map_number_ = context_.map_number();
+    window_ = kWindowOpen;
   }
   start(routed, /*in_turn=*/is_settled());
 }
@@ -95,14 +113,25 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
     return;
   }
   routed.keys = route->keys;
-  if (route->several || (route->draws && routed.call->read_only)) {
+  routed.shard = route->shard;
+  routed.walks = route->walks;
+  if (route->several && routed.scattered == nullptr && needs_transaction(*routed.call, *route) &&
+      coordinator_.is_available()) {
+    routed.runs_alone = true;
+  }
+  if (!routed.runs_alone && (route->several || (route->draws && routed.call->read_only))) {
     if (const base::Status status = scatter(routed); !status.has_value()) {
       finish(routed, std::unexpected(status.error()));
       return;
     }
   }
-  if (!in_turn) {
+  if (!in_turn || is_held_back(routed)) {
     wait(routed);
+    return;
+  }
+  routed.was_turned_away = false;
+  if (routed.runs_alone) {
+    run_alone(routed);
   } else if (routed.scattered != nullptr) {
     send_pieces(routed);
   } else {
@@ -124,9 +153,9 @@ void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
 void ShardedSession::ask(ShardCall& part, model::ShardId shard, base::Buffer command) {
   const Call& call = *part.of->call;
   Branch& branch = branch_to(shard);
+  part.command = keep_order(branch, *part.of, std::move(command));
   ++branch.calls;
   part.branch = &branch;
-  part.command = std::move(command);
   part.read_only = call.read_only;
   // A copy here that may be old can be older than the cut: the leader knows.
   part.consistency = part.of->returns == 0 ? call.consistency : Consistency{};
@@ -164,16 +193,22 @@ bool ShardedSession::has_come_back(const base::Result<base::ByteView>& results) 
 void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteView>& results) {
   RoutedCall& routed = *part.of;
   const base::Buffer command = std::exchange(part.command, base::Buffer());
+  const bool turned_away = is_turned_away(part, results);
+  routed.was_turned_away |= turned_away;
+  window_ += window_ == kWindowOpen || turned_away ? 0 : 1;
   release(*part.branch);
-  if (waiting_ + holding_up_ > 0 && may_be_done(results) && !has_come_back(results)) {
+  if (waiting_ + holding_up_ > 0 && may_be_done(results) && !has_come_back(results) &&
+      !turned_away) {
     mark_overtaken(routed, command.view());
   }
   if (routed.scattered != nullptr) {
-    on_piece(part, results);
+    on_piece(part, results, turned_away || has_come_back(results));
     return;
   }
   routed.sent = false;
-  if (has_come_back(results)) {
+  if (turned_away) {
+    turn_back(routed);
+  } else if (has_come_back(results)) {
     come_back(routed);
   } else {
     finish(routed, results);
@@ -273,8 +308,10 @@ base::Instant ShardedSession::advance(base::Instant now) {
       if (!by_this_map || routed.holds_up()) {  // it may go again
         walk.blocked |= routed.keys;
       }
+      walk.earlier |= routed.keys;
       continue;
     }
+    const KeyBits keys = routed.keys;  // it may be gone in a moment
     if (const std::optional<base::Error> reason = reason_to_end(routed, now)) {
       end(routed, *reason);
     } else if (must_wait(routed, now)) {
@@ -292,6 +329,7 @@ base::Instant ShardedSession::advance(base::Instant now) {
     if (!walk.session_lives) {
       return base::Instant::never();
     }
+    walk.earlier |= keys;
   }
   walk_ = nullptr;
   if (all_by_this_map) {
@@ -312,7 +350,7 @@ bool ShardedSession::must_wait(const RoutedCall& routed, base::Instant now) cons
   if (planted(base::PlantedBug::router_overtake_moved)) {
     return routed.returned && now < routed.retry_at;
   }
-  if ((routed.keys & walk_->blocked) != 0) {
+  if ((routed.keys & walk_->blocked) != 0 || is_held_back(routed)) {
     return true;
   }
   // What was sent behind it is likely to come back, too. If it is done instead, this one must not.
@@ -332,6 +370,9 @@ std::optional<base::Error> ShardedSession::reason_to_end(const RoutedCall& route
   }
   if (now >= routed.call->deadline) {
     ++context_.counters.deadlines;
+    if (routed.was_turned_away) {
+      return base::Error{base::ErrorCode::conflict, "its keys were claimed until its deadline"};
+    }
     return base::Error{base::ErrorCode::stale_epoch,
                        routed.returned ? "no shard had its keys before the deadline"
                                        : "it waited for an earlier command until its deadline"};

@@ -8,6 +8,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "router/internal/coordinator.h"
 #include "router/internal/routed_call.h"
 #include "router/internal/shard_routers.h"
 #include "router/internal/sharded_context.h"
@@ -23,7 +24,8 @@ namespace ostraka::router {
 
 class ShardedSession {
  public:
-  explicit ShardedSession(ShardedContext& context) : context_(context) {}
+  explicit ShardedSession(Coordinator& coordinator)
+      : coordinator_(coordinator), context_(coordinator.context) {}
   ShardedSession(const ShardedSession&) = delete;
   ShardedSession& operator=(const ShardedSession&) = delete;
   // Completes what is in flight with `cancelled`.
@@ -45,6 +47,7 @@ class ShardedSession {
   struct Walk {
     RoutedCall* next = nullptr;
     KeyBits blocked = 0;  // keys of earlier calls that wait, or may still come back
+    KeyBits earlier = 0;  // keys of all earlier calls
     bool session_lives = true;
   };
 
@@ -59,8 +62,18 @@ class ShardedSession {
   [[nodiscard]] base::Status scatter(RoutedCall& routed);
   void send_pieces(RoutedCall& routed);
   void hold_up(RoutedCall& routed);
-  void on_piece(ShardCall& part, const base::Result<base::ByteView>& results);
+  void on_piece(ShardCall& part, const base::Result<base::ByteView>& results, bool goes_again);
   void end_round(RoutedCall& routed);
+  // Where there are transactions over shards.
+  [[nodiscard]] base::Buffer keep_order(Branch& branch, const RoutedCall& routed,
+                                        base::Buffer command);
+  // Whether the answer does not count, and the call has to go again.
+  [[nodiscard]] bool is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results);
+  void note_refusal(ShardCall& part, const codec::Refusal& refusal);
+  [[nodiscard]] bool has_passed_another(const RoutedCall& routed) const;
+  void turn_back(RoutedCall& routed);
+  [[nodiscard]] bool is_held_back(const RoutedCall& routed) const;
+  void run_alone(RoutedCall& routed);
   // Also of one that was not sent.
   void end(RoutedCall& routed, const base::Error& error);
   void wait(RoutedCall& routed);
@@ -76,6 +89,9 @@ class ShardedSession {
   [[nodiscard]] std::optional<base::Error> reason_to_end(const RoutedCall& routed,
                                                          base::Instant now) const;
 
+  static constexpr std::size_t kWindowOpen = ~std::size_t{0};
+
+  Coordinator& coordinator_;
   ShardedContext& context_;
   std::vector<std::unique_ptr<Branch>> branches_;  // with something in flight; by shard
   RoutedCall* first_ = nullptr;
@@ -83,8 +99,9 @@ class ShardedSession {
   std::size_t calls_ = 0;
   std::size_t bytes_ = 0;
   std::size_t waiting_ = 0;
-  std::size_t holding_up_ = 0;    // sent to several shards, and may have to go again
-  std::uint64_t map_number_ = 0;  // by which everything in flight was sent
+  std::size_t holding_up_ = 0;        // sent to several shards, and may have to go again
+  std::uint64_t map_number_ = 0;      // by which everything in flight was sent
+  std::size_t window_ = kWindowOpen;  // calls in flight to one shard
   Walk* walk_ = nullptr;
   bool ending_ = false;
 };

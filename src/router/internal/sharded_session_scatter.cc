@@ -53,11 +53,12 @@ void ShardedSession::hold_up(RoutedCall& routed) {
   }
 }
 
-void ShardedSession::on_piece(ShardCall& part, const base::Result<base::ByteView>& results) {
+void ShardedSession::on_piece(ShardCall& part, const base::Result<base::ByteView>& results,
+                              bool goes_again) {
   RoutedCall& routed = *part.of;
   Scattered& scattered = *routed.scattered;
   base::Status status;
-  if (has_come_back(results)) {
+  if (goes_again) {
     scattered.returned = true;
     hold_up(routed);
   } else if (!results.has_value()) {

@@ -25,7 +25,8 @@ bool read_wish(base::Reader& in, WaitRecord& record) {
     record.wish.keys.emplace_back(in.bytes());
   }
   record.wish.marks.clear();
-  const bool has_marks = record.wish.type == codec::DataType::stream;
+  const bool has_marks =
+      record.wish.type == codec::DataType::stream || record.wish.type == kWaitsForClaim;
   for (std::uint64_t i = 0; has_marks && i < keys && in.ok(); ++i) {
     record.wish.marks.emplace_back(in.bytes());
   }

@@ -182,7 +182,8 @@ std::string Connection::refusal_of_shards(const CommandSpec& spec, Arguments wor
   }
   std::string refusal = missing_database(server_, client_.database);
   // Queued commands are looked at together by EXEC; clients of Redis Cluster expect it at once.
-  if (refusal.empty() && (!client_.transaction.active || server_.options.cluster != nullptr)) {
+  if (refusal.empty() && !spans_shards(server_) &&
+      (!client_.transaction.active || server_.options.cluster != nullptr)) {
     refusal = refusal_of(client_.database, spec, words);
   }
   return refusal.empty() ? redirection_of(server_, client_, spec, words, asking) : refusal;

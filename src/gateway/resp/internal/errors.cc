@@ -90,6 +90,11 @@ std::string_view failure_reply(codec::Failure failure) {
       return "WRONGTYPE Key is not a valid HyperLogLog string value.";
     case codec::Failure::damaged_registers:
       return "INVALIDOBJ Corrupted HLL object detected";
+    case codec::Failure::claimed:  // routers deal with these
+    case codec::Failure::too_late:
+    case codec::Failure::too_many_claims:
+    case codec::Failure::several_shards:
+      return "TRYAGAIN a transaction was in the way";
     case codec::Failure::refused:
       break;  // it says itself why
   }

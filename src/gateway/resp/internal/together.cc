@@ -99,7 +99,7 @@ std::string refusal_of_transaction(const ServerContext& server, const ClientStat
       together.add(database, queued.words[i]);
     }
   }
-  return std::string(together.refusal(writes));
+  return spans_shards(server) ? std::string() : std::string(together.refusal(writes));
 }
 
 }  // namespace ostraka::gateway::resp

@@ -15,6 +15,12 @@
 
 namespace ostraka::gateway::resp {
 
+// Whether keys may lie anywhere: the cluster has transactions over shards, and the client has not
+// asked for the rules of Redis Cluster by the address that it came to.
+[[nodiscard]] inline bool spans_shards(const ServerContext& server) {
+  return server.options.cluster == nullptr && server.router.has_transactions();
+}
+
 // Keys, one after the other. Time and memory do not depend on how long the first one is.
 class KeysTogether {
  public:

@@ -1,0 +1,460 @@
+// The steps that change claims and decisions.
+#include "kv/internal/steps.h"
+
+#include "base/planted_bug.h"
+#include "codec/collection.h"
+#include "kv/internal/overlay.h"
+#include "versioned/key.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#pragma GCC diagnostic ignored "-Wswitch-enum"
+
+namespace ostraka::kv {
+
+using codec::Failure;
+using codec::OpCode;
+
+namespace {
+
+bool has_one_key(const codec::Operation& operation) {
+  return can_be_tried(operation) && !codec::has_second_key(operation.code) &&
+         !codec::has_key_list(operation.code);
+}
+
+bool can_be_committed(const codec::Operation& operation) {
+  return can_be_tried(operation) ||
+         (codec::is_about_many(operation.code) && !codec::is_step(operation.code));
+}
+
+bool names_claim(const codec::Operation& operation) {
+  return operation.value.size() == codec::kTransactionIdBytes;
+}
+
+// The record of an abort is all that keeps a commit out that is still on its way.
+bool may_go(const Decision* decision, std::int64_t now_ms) {
+  if (decision == nullptr || decision->is_committed) {
+    return true;
+  }
+  const auto name = codec::decode_name(decision->name);
+  return !name.has_value() || name->deadline_ms < now_ms;
+}
+
+bool is_well_formed(Steps::Command command, bool is_piece) {
+  const codec::Operation& first = command.front();
+  const auto all_are = [command](OpCode code) {
+    return std::ranges::all_of(command, [code](const codec::Operation& each) {
+      return each.code == code &&
+             (code == OpCode::settle || code == OpCode::seal || names_claim(each));
+    });
+  };
+  // Keys of whole keyspaces are never claimed: their shard always decides.
+  switch (first.code) {
+    case OpCode::claim:
+    case OpCode::release:
+    case OpCode::seal:
+      return is_piece && all_are(first.code);
+    case OpCode::settle:
+    case OpCode::forget:
+      return all_are(first.code);
+    case OpCode::stage:
+      return is_piece && std::ranges::all_of(command.subspan(1), has_one_key);
+    case OpCode::commit:
+      return std::ranges::all_of(command.subspan(1), is_piece ? can_be_tried : can_be_committed);
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+bool can_be_tried(const codec::Operation& operation) {
+  const OpCode code = operation.code;
+  return (!codec::is_step(code) || code == OpCode::at_time) && !codec::is_about_many(code) &&
+         code != OpCode::run_script && code != OpCode::script_done;
+}
+
+base::Status Steps::execute_among_claims(Command command, model::LogIndex version, Writer& out) {
+  if (command.empty() || !codec::is_step(command.front().code) ||
+      codec::is_read(command.front().code)) {
+    return execute_plain(command, version, out);
+  }
+  if (!operations_.holds_all(command)) {
+    out.failure(Failure::wrong_shard);
+    return {};
+  }
+  if (!is_well_formed(command, state_.options.learns_bounds)) {
+    out.failure(Failure::bad_arguments);
+    return {};
+  }
+  switch (command.front().code) {
+    case OpCode::claim:
+      claim(command, out);
+      return {};
+    case OpCode::stage:
+      return stage(command, version, out);
+    case OpCode::commit:
+      return commit(command, version, out);
+    case OpCode::seal:
+      return seal(command, version, out);
+    default:
+      break;
+  }
+  for (const Operation& operation : command) {
+    if (operation.code == OpCode::settle) {
+      settle(operation, out);
+      continue;
+    }
+    if (operation.code == OpCode::release) {
+      OSTRAKA_TRY(release(operation, version));
+    } else if (may_go(state_.claims.find_decision(operation.value), now_ms())) {
+      state_.claims.forget(operation.value);
+    }
+    out.ok();
+  }
+  return {};
+}
+
+// True also of a claim that is gone: whoever made it must not wait for ever.
+bool Steps::has_turn(base::ByteView key, base::ByteView id) const {
+  const ClaimQueue* const queue = state_.claims.find(key);
+  if (queue == nullptr) {
+    return true;
+  }
+  const auto own = std::ranges::find(*queue, id, &KeyClaim::id);
+  return own == queue->begin() || own == queue->end() ||
+         std::all_of(queue->begin(), std::next(own),
+                     [](const KeyClaim& c) { return c.is_passing; });
+}
+
+// Nothing behind a key that has to be waited for: keys are had in their order, so no circle of
+// transactions can wait for each other.
+void Steps::claim(Command command, Writer& out) {
+  bool waits = false;
+  for (const Operation& operation : command) {
+    if (waits) {
+      out.nil();
+      continue;
+    }
+    bool is_full = false;
+    state_.claims.edit(operation.key, [&](ClaimQueue& queue) {
+      if (const auto own = std::ranges::find(queue, operation.value, &KeyClaim::id);
+          own != queue.end()) {
+        own->heard_ms = now_ms();
+        return;
+      }
+      is_full = queue.size() >= kClaimsMax || state_.claims.bytes() > kClaimedBytesMax;
+      if (!is_full) {
+        queue.push_back({.id = std::string(operation.value),
+                         .is_passing = (operation.flags & codec::kClaimPassing) != 0,
+                         .heard_ms = now_ms()});
+      }
+    });
+    waits = is_full || !has_turn(operation.key, operation.value);
+    is_full ? out.failure(Failure::too_many_claims) : out.integer(waits ? 0 : 1);
+  }
+}
+
+base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& out) {
+  if (state_.claims.seal().has_value()) {
+    codec::write_refusal(refusal_for(base::ByteView()), out);
+    return false;
+  }
+  const auto is_free = [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
+    const ClaimQueue* const queue = state_.claims.find(key);
+    const bool may_have =
+        queue == nullptr ||
+        (queue->front().id == id && !queue->front().is_passing && !queue->front().is_staged());
+    if (!may_have) {
+      codec::write_refusal(refusal_for(key), out);
+    }
+    return may_have;
+  };
+  for (const Operation& operation : operations) {
+    if (state_.claims.has_claims() && !codec::has_no_key(operation.code) &&
+        !codec::visit_keys(operation, is_free)) {
+      return false;
+    }
+  }
+  return operations_.pass_guards(operations, out);
+}
+
+base::Status Steps::stage(Command command, model::LogIndex version, Writer& out) {
+  const base::ByteView encoded = command.front().key2;
+  const Command operations = command.subspan(1);
+  const auto name = codec::decode_name(encoded);
+  if (!name.has_value() || state_.claims.bytes() > kClaimedBytesMax) {
+    out.failure(name.has_value() ? Failure::too_many_claims : Failure::bad_arguments);
+    return {};
+  }
+  OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
+  if (!admitted) {
+    return {};
+  }
+  out.ok();
+  Staged staged;
+  OSTRAKA_TRY(try_out(operations, staged, out));
+  for (auto& [key, writes] : staged) {
+    state_.claims.edit(key, [&](ClaimQueue& queue) {
+      KeyClaim& own = queue.empty() ? queue.emplace_back() : queue.front();
+      own = {.id = name->id,
+             .heard_ms = now_ms(),
+             .name = std::string(encoded),
+             .version = version.value(),
+             .writes = writes.operation_count() == 0 ? std::string() : writes.take()};
+    });
+    note_changed(key);  // who waits for an element has to meet the claim, should it stay
+  }
+  return {};
+}
+
+// Answers as the operations will when they are done: nobody else changes the keys until then, and
+// each keeps the time at which it was tried.
+base::Status Steps::try_out(Command operations, Staged& staged, Writer& out) {
+  const base::WallTime present = state_.applied.log_time;
+  base::WallTime time = present;
+  std::optional<Overlay> overlay;
+  if (!std::ranges::all_of(operations, codec::is_blind)) {
+    overlay.emplace(state_);
+  }
+  std::string result;
+  for (const Operation& operation : operations) {
+    result.clear();
+    Writer one(result);
+    if (operation.code == OpCode::at_time) {
+      time = operation.deadline_ms == 0 ? present
+                                        : base::WallTime::from_milliseconds(operation.deadline_ms);
+      out.ok();
+      continue;
+    }
+    if (overlay.has_value()) {
+      const Overlay::Turn turn(*overlay, time);
+      OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kTriedVersion, one));
+    } else {
+      one.ok();
+    }
+    out.raw(result);
+    if (codec::has_no_key(operation.code)) {
+      continue;
+    }
+    codec::CommandBuilder& writes = staged[operation.key];
+    // What has failed is not kept: for want of room in this entry, it might succeed in another.
+    if (codec::is_read(operation.code) || codec::is_guard(operation.code) ||
+        codec::sole_failure(result).has_value()) {
+      continue;
+    }
+    if (!codec::is_blind(operation)) {
+      writes.add({.code = OpCode::at_time,
+                  .keyspace = operation.keyspace,
+                  .deadline_ms = time.as_milliseconds(),
+                  .key = operation.key});
+    }
+    writes.add(operation);
+  }
+  return {};
+}
+
+base::Status Steps::perform_timed(Command operations, model::LogIndex version, Writer& out) {
+  const base::WallTime present = state_.applied.log_time;
+  state_.pending.begin_entry();  // as much room as when they were tried
+  base::Status status;
+  while (!operations.empty() && status.has_value()) {
+    const Operation& first = operations.front();
+    if (first.code == OpCode::at_time) {
+      state_.applied.log_time =
+          first.deadline_ms == 0 ? present : base::WallTime::from_milliseconds(first.deadline_ms);
+      out.ok();
+      operations = operations.subspan(1);
+      continue;
+    }
+    const auto count = static_cast<std::size_t>(
+        std::ranges::find(operations, OpCode::at_time, &Operation::code) - operations.begin());
+    status = operations_.perform_all(operations.first(count), version, out);
+    operations = operations.subspan(count);
+  }
+  state_.applied.log_time = present;
+  return status;
+}
+
+// The decision, and this shard's part of the transaction, in one.
+base::Status Steps::commit(Command command, model::LogIndex version, Writer& out) {
+  const Operation& step = command.front();
+  const Command operations = command.subspan(1);
+  const auto name = codec::decode_name(step.key2);
+  if (!name.has_value() || name->anchor.key != step.key) {
+    out.failure(Failure::bad_arguments);
+    return {};
+  }
+  const bool is_settled = state_.claims.find_decision(name->id) != nullptr &&
+                          !planted(base::PlantedBug::kv_decided_twice);
+  if (is_settled || (!step.value.empty() && now_ms() > name->deadline_ms)) {
+    std::string time;
+    base::Writer(time).i64(now_ms());
+    out.failure(Failure::too_late, time);
+    return {};
+  }
+  OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
+  if (!admitted) {
+    return {};
+  }
+  out.ok();
+  OSTRAKA_TRY(perform_timed(operations, version, out));
+  for (const Operation& operation : operations) {
+    if (state_.claims.has_claims() && !codec::has_no_key(operation.code)) {
+      codec::visit_keys(operation, [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
+        drop_claim(key, name->id);
+        return true;
+      });
+    }
+  }
+  if (!step.value.empty()) {
+    state_.claims.decide(name->id, {.name = std::string(step.key2),
+                                    .is_committed = true,
+                                    .taken_ms = now_ms(),
+                                    .keys = std::string(step.value)});
+  }
+  return {};
+}
+
+// What is staged goes on to its end, and nothing new is: only then is it clear what the flush comes
+// behind.
+base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) {
+  const Operation& step = command.front();
+  const auto name = codec::decode_name(step.key2);
+  const std::optional<KeyClaim>& present = state_.claims.seal();
+  const bool is_own = present.has_value() && present->name == step.key2;
+  const bool ends = (step.flags & codec::kSealEnds) != 0;
+  if (!name.has_value()) {
+    out.failure(Failure::bad_arguments);
+    return {};
+  }
+  if (!ends && present.has_value() && !is_own) {
+    codec::write_refusal(refusal_for(base::ByteView()), out);
+    return {};
+  }
+  if (!ends && !is_own) {
+    state_.claims.set_seal(
+        *state_.batch,
+        KeyClaim{.id = name->id, .heard_ms = now_ms(), .name = std::string(step.key2)});
+  } else if (ends && is_own) {
+    state_.claims.set_seal(*state_.batch, std::nullopt);
+    state_.awaited.note_all();
+    if ((step.flags & codec::kReleaseCommitted) != 0) {
+      const Operation flush{.code = OpCode::flush_keyspace, .keyspace = step.keyspace};
+      std::string result;
+      Writer dropped(result);
+      OSTRAKA_TRY(operations_.perform_all({&flush, 1}, version, dropped));
+    }
+  }
+  const bool is_drained = std::ranges::none_of(
+      state_.claims.queues(), [](const auto& row) { return row.second.value.front().is_staged(); });
+  for (std::size_t i = 0; i < command.size(); ++i) {
+    if (ends) {
+      out.ok();
+      continue;
+    }
+    out.array(3);
+    out.bytes(state_.extent.bounds()->lower);
+    out.bytes(state_.extent.bounds()->upper);
+    out.integer(is_drained ? 1 : 0);
+  }
+  return {};
+}
+
+// What is not decided yet is aborted. Behind its deadline that needs no record.
+void Steps::settle(const Operation& operation, Writer& out) {
+  const auto name = codec::decode_name(operation.key2);
+  if (!name.has_value() || name->anchor.key != operation.key) {
+    out.failure(Failure::bad_arguments);
+    return;
+  }
+  const Decision* const decision = state_.claims.find_decision(name->id);
+  out.integer(decision != nullptr && decision->is_committed ? 1 : 0);
+  if (decision == nullptr && now_ms() <= name->deadline_ms) {
+    state_.claims.decide(name->id, {.name = std::string(operation.key2), .taken_ms = now_ms()});
+  }
+}
+
+base::Status Steps::release(const Operation& operation, model::LogIndex version) {
+  const ClaimQueue* const queue = state_.claims.find(operation.key);
+  if (queue == nullptr) {
+    return {};
+  }
+  const auto own = std::ranges::find(*queue, operation.value, &KeyClaim::id);
+  if (own == queue->end() ||
+      ((operation.flags & codec::kReleaseLapsed) != 0 &&
+       (own->is_staged() || now_ms() - own->heard_ms < codec::kClaimLeaseMs))) {
+    return {};
+  }
+  const bool is_done = (operation.flags & codec::kReleaseCommitted) != 0;
+  const std::string writes = is_done ? own->writes : std::string();
+  drop_claim(operation.key, operation.value);
+  if (writes.empty()) {
+    return {};
+  }
+  const auto operations = codec::operations_of(writes);
+  if (!operations.has_value() || !std::ranges::all_of(*operations, has_one_key)) {
+    return base::fail(base::ErrorCode::corruption, "what a transaction has staged");
+  }
+  std::string results;  // they were told when it was staged
+  Writer dropped(results);
+  return perform_timed(*operations, version, dropped);
+}
+
+void Steps::drop_claim(base::ByteView key, base::ByteView id) {
+  if (state_.claims.find(key) != nullptr) {
+    state_.claims.edit(key, [id](ClaimQueue& queue) {
+      std::erase_if(queue, [id](const KeyClaim& claim) { return claim.id == id; });
+    });
+    note_changed(key);
+  }
+}
+
+void Steps::note_changed(base::ByteView key) {
+  std::string stored;
+  versioned::append_prefix(stored, state_.prefix(state_.extent.bounds()->keyspace));
+  state_.extent.append_position(stored, key);
+  state_.awaited.note(stored);
+}
+
+Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
+  Unfinished found;
+  const Claims& claims = state_.claims;
+  found.is_anything_left = claims.has_claims() || !claims.decisions().empty();
+  if (state_.extent.frozen()) {
+    return found;  // the neighbour takes all of it, or it is looked at again after the thaw
+  }
+  const std::int64_t overdue = now.as_milliseconds() - codec::kClaimLeaseMs;
+  for (const auto& [key, row] : claims.queues()) {
+    for (const KeyClaim& claim : row.value) {
+      auto& kind = claim.is_staged() ? found.staged : found.lapsed;
+      const std::string& who = claim.is_staged() ? claim.name : claim.id;
+      if (claim.heard_ms <= overdue && (kind.size() < max || kind.contains(who))) {
+        kind[who].push_back({.keyspace = state_.extent.bounds()->keyspace, .key = key});
+      }
+    }
+  }
+  if (const std::optional<KeyClaim>& seal = claims.seal();
+      seal.has_value() && seal->heard_ms <= now.as_milliseconds() - codec::kSealLeaseMs) {
+    const model::ShardBounds& bounds = *state_.extent.bounds();
+    found.staged[seal->name].push_back({.keyspace = bounds.keyspace, .key = bounds.lower});
+  }
+  for (const auto& [id, row] : claims.decisions()) {
+    const Decision& decision = row.value;
+    if (decision.taken_ms > overdue || found.committed.size() + found.aborted.size() >= max) {
+      continue;
+    }
+    if (decision.is_committed) {
+      found.committed[decision.name] =
+          codec::decode_key_names(decision.keys).value_or(std::vector<codec::KeyName>());
+    } else if (const auto name = codec::decode_name(decision.name);
+               name.has_value() && name->deadline_ms < now.as_milliseconds()) {
+      found.aborted.push_back(decision.name);
+    }
+  }
+  return found;
+}
+
+}  // namespace ostraka::kv

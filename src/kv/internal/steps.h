@@ -1,0 +1,109 @@
+// Commands as the log gives them, in a shard where transactions may claim keys: the steps of those
+// transactions, and plain commands, which are turned away from what is claimed.
+//
+// docs/design/0017-transactions.md. A Status error means that the engine failed. Threads: the
+// shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/operation.h"
+#include "codec/result_value.h"
+#include "codec/transaction.h"
+#include "kv/internal/operations.h"
+#include "kv/internal/shard_state.h"
+#include "kv/unfinished.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <optional>
+#include <span>
+#include <string>
+
+namespace ostraka::kv {
+
+// What all claims and decisions of a shard may take; one transaction alone may take more.
+inline constexpr std::size_t kClaimedBytesMax = std::size_t{128} << 20;
+// Of one key.
+inline constexpr std::size_t kClaimsMax = 10'000;
+
+class Steps {
+ public:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+  using Command = std::span<const Operation>;
+
+  Steps(ShardState& state, Operations& operations) : state_(state), operations_(operations) {}
+
+  // As Operations::execute().
+  [[nodiscard]] base::Status execute(Command command, model::LogIndex version, Writer& out) {
+    if (!state_.claims.has_claims() && (command.empty() || !is_special(command.front().code))) {
+      return operations_.execute(command, version, out);
+    }
+    return execute_among_claims(command, version, out);
+  }
+
+  // Of one read command.
+  struct Reading {
+    bool heeds_claims = true;
+    // A walk does not wait for what was staged later.
+    std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
+    std::optional<codec::Refusal> refusal = {};  // of all of the command
+  };
+  [[nodiscard]] bool concerns(const Operation& read) const {
+    return state_.claims.has_claims() || codec::is_step(read.code);
+  }
+  // As Operations::read().
+  [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out);
+
+  // About `max` transactions at most.
+  [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const;
+
+ private:
+  using Staged = std::map<base::ByteView, codec::CommandBuilder>;  // by key
+
+  [[nodiscard]] static bool is_special(codec::OpCode code) {
+    return code == codec::OpCode::follows ||
+           (code >= codec::OpCode::script_done && code <= codec::OpCode::seal);
+  }
+  [[nodiscard]] base::Status execute_among_claims(Command command, model::LogIndex version,
+                                                  Writer& out);
+  // steps_plain.cc
+  [[nodiscard]] base::Status execute_plain(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] bool turn_away_script(const Operation& done, Writer& out);
+  [[nodiscard]] std::optional<base::ByteView> key_in_the_way(const Operation& operation,
+                                                             std::uint64_t horizon) const;
+  [[nodiscard]] std::uint64_t last_refusal(Command command) const;
+  void note_refusal(Command command, std::uint64_t count);
+  // Without a key: of a command that follows one that was turned away.
+  [[nodiscard]] codec::Refusal refusal_for(std::optional<base::ByteView> key) const;
+  [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
+
+  // steps.cc
+  void claim(Command command, Writer& out);
+  [[nodiscard]] base::Status stage(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] base::Status try_out(Command operations, Staged& staged, Writer& out);
+  [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] base::Status release(const Operation& operation, model::LogIndex version);
+  [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);
+  void settle(const Operation& operation, Writer& out);
+  // False, with the answer in `out`: a key is another one's, or a guard does not hold.
+  [[nodiscard]] base::Result<bool> admits(Command operations, base::ByteView id, Writer& out);
+  // Each at the time that stands in front of it; guards have been judged.
+  [[nodiscard]] base::Status perform_timed(Command operations, model::LogIndex version,
+                                           Writer& out);
+  [[nodiscard]] bool has_turn(base::ByteView key, base::ByteView id) const;
+  void drop_claim(base::ByteView key, base::ByteView id);
+  // Tells those who wait for it.
+  void note_changed(base::ByteView key);
+  [[nodiscard]] std::int64_t now_ms() const { return state_.applied.log_time.as_milliseconds(); }
+
+  ShardState& state_;
+  Operations& operations_;
+};
+
+// Whether a transaction may have it done later, or look at what it would do.
+[[nodiscard]] bool can_be_tried(const codec::Operation& operation);
+
+}  // namespace ostraka::kv

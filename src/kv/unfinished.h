@@ -1,0 +1,30 @@
+// Transactions over shards that a shard has not heard of for longer than their lease: whoever leads
+// it has to see to them. Values.
+#pragma once
+
+#include "codec/transaction.h"
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+// Among the numbers of ApplyListener::on_awaited(): a transaction has left something in the shard.
+inline constexpr std::uint64_t kAwaitedByTransactions = 0;
+
+struct Unfinished {
+  // By identifier: the keys that it claims without having staged anything.
+  std::map<std::string, std::vector<codec::KeyName>> lapsed;
+  // By codec::TransactionName: the keys that wait for its decision.
+  std::map<std::string, std::vector<codec::KeyName>> staged;
+  // By the same: it has committed, and its keys elsewhere may not know.
+  std::map<std::string, std::vector<codec::KeyName>> committed;
+  // Names of those that were aborted and could not commit any more anyway.
+  std::vector<std::string> aborted;
+  // There is something, overdue or not.
+  bool is_anything_left = false;
+};
+
+}  // namespace ostraka::kv

@@ -1,0 +1,47 @@
+// One client connection, on the home shard and on keyspaces that are cut. The two have no key in
+// common and run side by side; a command with keys of both has the connection to itself.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "router/internal/coordinator.h"
+#include "router/internal/sharded_session.h"
+#include "router/node_router.h"
+#include "router/router.h"
+
+#include <cstddef>
+#include <deque>
+#include <memory>
+
+namespace ostraka::router {
+
+class ClusterSession final : public Session {
+ public:
+  ClusterSession(NodeRouter& home, Coordinator& coordinator)
+      : home_(home.open_session()), coordinator_(coordinator) {}
+  ClusterSession(const ClusterSession&) = delete;
+  ClusterSession& operator=(const ClusterSession&) = delete;
+  ~ClusterSession() override;
+
+  void submit(Call& call) override;
+  [[nodiscard]] std::size_t in_flight() const override { return passed_on() + held_.size(); }
+
+ private:
+  [[nodiscard]] std::size_t passed_on() const {
+    return home_->in_flight() + (sharded_ == nullptr ? 0 : sharded_->in_flight());
+  }
+  [[nodiscard]] bool may_pass(bool is_mixed);
+  void pass_on(Call& call, bool is_mixed);
+  void look_later();
+  void pass_held();
+
+  std::unique_ptr<Session> home_;
+  Coordinator& coordinator_;
+  std::unique_ptr<ShardedSession> sharded_;
+  std::deque<Call*> held_;
+  bool has_passed_mixed_ = false;  // and it may still be in flight
+  // Outlived by closures; made when something is first held.
+  std::shared_ptr<ClusterSession*> alive_;
+};
+
+}  // namespace ostraka::router

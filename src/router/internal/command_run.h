@@ -1,0 +1,55 @@
+// A client's command that has keys in several shards, or has met a transaction: it is tried until
+// it is done, first as if nobody else wanted its keys, then with a place in their queues.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/transaction.h"
+#include "router/internal/coordinator.h"
+#include "router/router.h"
+
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+namespace ostraka::router {
+
+class CommandRun : public std::enable_shared_from_this<CommandRun> {
+ public:
+  // `spreads`: it is a script that has used keys of several shards.
+  CommandRun(Coordinator& coordinator, const Call& call, bool spreads, OnAnswer done);
+
+  // `done` is not called from within.
+  void start();
+  // It is not called at all any more. What has not committed yet will not.
+  void abandon();
+
+ private:
+  void try_again();
+  void run();
+  void run_in_one_shard(model::ShardId shard);
+  void run_in_two_phases();
+  void run_in_workspace();
+  void on_tried(Answer answer);
+  void end(Answer answer);
+  void note_named_keys();
+
+  Coordinator& coordinator_;
+  const base::Buffer command_;
+  const bool read_only_;
+  const base::Instant deadline_;
+  bool spreads_;
+  OnAnswer done_;
+  std::vector<codec::Operation> operations_;
+  std::shared_ptr<Attempt> attempt_;
+  std::optional<model::ShardId> only_shard_;  // of the attempt
+  std::set<codec::KeyName> keys_;             // known so far, from the first claim on
+  unsigned conflicts_ = 0;
+  unsigned moves_ = 0;
+};
+
+}  // namespace ostraka::router

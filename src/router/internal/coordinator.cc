@@ -1,0 +1,134 @@
+#include "router/internal/coordinator.h"
+
+#include "base/planted_bug.h"
+#include "base/prng.h"
+#include "model/cluster_version.h"
+#include "router/internal/round.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::router {
+namespace {
+
+// From the first stage to the commit. The record of an abort is kept for so long.
+constexpr std::int64_t kCommitWithinMs = 10'000;
+constexpr base::Duration kBackgroundTime = base::Duration::seconds(5);
+// At once, each would be an entry in front of its client's next command.
+constexpr base::Duration kForgetAfter = base::Duration::milliseconds(50);
+
+}  // namespace
+
+Coordinator::Coordinator(ShardedContext& context_ref, NodeRouter& home, ShardAccess& shards_ref,
+                         ShardedWaits& waits)
+    : context(context_ref),
+      shards(shards_ref),
+      errands(context_ref, home, waits),
+      home_(home),
+      process_(base::Prng(~context_ref.options.seed).next()) {}
+
+bool Coordinator::look_at_version() {
+  const kv::StateMachine* const home = shards.at(context.options.shard).state();
+  is_available_ = home != nullptr && home->cluster_version() >= model::kClusterVersionTransactions;
+  return is_available_;
+}
+
+std::shared_ptr<Attempt> Coordinator::begin_attempt(base::Instant deadline) {
+  std::string id;
+  base::Writer writer(id);
+  writer.u64(process_);
+  writer.u64(++attempts_);
+  return std::make_shared<Attempt>(Attempt{.id = std::move(id), .deadline = deadline});
+}
+
+std::int64_t Coordinator::commit_deadline_ms() {
+  return std::max(log_time_ms(), latest_ms_) + kCommitWithinMs;
+}
+
+base::Instant Coordinator::background_deadline() {
+  return context.executor.now() + kBackgroundTime;
+}
+
+void Coordinator::release_claims(Attempt& attempt) {
+  if (!attempt.claimed.empty()) {
+    release(attempt.id, {attempt.claimed.begin(), attempt.claimed.end()}, 0);
+    attempt.claimed.clear();
+  }
+}
+
+void Coordinator::release(base::ByteView id, std::vector<codec::KeyName> keys, std::uint32_t flags,
+                          std::move_only_function<void(bool)> done) {
+  tell({.code = codec::OpCode::release, .flags = flags}, std::string(id), std::move(keys),
+       std::move(done));
+}
+
+void Coordinator::release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+                          std::uint32_t flags, std::move_only_function<void(bool)> done) {
+  if (name.seals) {
+    tell({.code = codec::OpCode::seal, .flags = flags | codec::kSealEnds}, codec::encode_name(name),
+         std::move(keys), std::move(done));
+  } else {
+    release(name.id, std::move(keys), flags, std::move(done));
+  }
+}
+
+void Coordinator::tell(codec::Operation step, std::string who, std::vector<codec::KeyName> keys,
+                       std::move_only_function<void(bool)> done) {
+  struct Kept {
+    std::string who;
+    std::vector<codec::KeyName> keys;
+  };
+  auto kept = std::make_unique<Kept>(std::move(who), std::move(keys));
+  (step.code == codec::OpCode::seal ? step.key2 : step.value) = kept->who;
+  RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
+  for (const codec::KeyName& key : kept->keys) {
+    step.keyspace = key.keyspace;
+    step.key = key.key;
+    request.operations.push_back(step);
+  }
+  run_round(*this, std::move(request),
+            [held = std::move(kept), then = std::move(done)](const RoundOutcome& outcome) mutable {
+              if (then) {
+                then(outcome.is_complete());
+              }
+            });
+}
+
+// Without its record a transaction counts as aborted: it goes only when no key waits for it.
+void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+                         port::Closure done) {
+  if (planted(base::PlantedBug::router_forgets_early)) {
+    forget(name);
+    forget_now();
+  }
+  release(name, std::move(keys), codec::kReleaseCommitted,
+          [this, name, then = std::move(done)](bool have_heard) mutable {
+            if (have_heard) {
+              forget(name);
+            }
+            if (then) {
+              then();
+            }
+          });
+}
+
+void Coordinator::forget(const codec::TransactionName& name) {
+  if (to_forget_.empty()) {
+    errands.after(kForgetAfter, [this] { forget_now(); });
+  }
+  to_forget_.push_back(name);
+}
+
+void Coordinator::forget_now() {
+  auto names = std::make_unique<std::vector<codec::TransactionName>>(std::exchange(to_forget_, {}));
+  RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
+  for (const codec::TransactionName& name : *names) {
+    request.operations.push_back({.code = codec::OpCode::forget,
+                                  .keyspace = name.anchor.keyspace,
+                                  .key = name.anchor.key,
+                                  .value = name.id});
+  }
+  run_round(*this, std::move(request), [held = std::move(names)](const RoundOutcome&) {});
+}
+
+}  // namespace ostraka::router

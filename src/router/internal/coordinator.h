@@ -1,0 +1,81 @@
+// What the transactions over shards of one node share. Each is led by the node that its client is
+// connected to, and nothing of that is needed to finish it: docs/design/0017-transactions.md.
+//
+// Threads: one reactor. Destruction calls nobody.
+#pragma once
+
+#include "base/time.h"
+#include "codec/transaction.h"
+#include "router/cluster_router.h"
+#include "router/internal/errands.h"
+#include "router/internal/sharded_context.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::router {
+
+// One try of a transaction.
+struct Attempt {
+  std::string id;
+  base::Instant deadline;
+  std::set<codec::KeyName> claimed = {};  // perhaps, and not released
+  bool is_abandoned = false;              // by its client: it need not commit
+};
+
+class Coordinator {
+ public:
+  Coordinator(ShardedContext& context_ref, NodeRouter& home, ShardAccess& shards_ref,
+              ShardedWaits& waits);
+
+  // Whether all members understand transactions over shards.
+  [[nodiscard]] bool is_available() { return is_available_ || look_at_version(); }
+
+  [[nodiscard]] std::shared_ptr<Attempt> begin_attempt(base::Instant deadline);
+  [[nodiscard]] std::int64_t log_time_ms() { return home_.log_time_now().as_milliseconds(); }
+  // Until when, by log time, an attempt that is staged now may commit.
+  [[nodiscard]] std::int64_t commit_deadline_ms();
+  // A shard has refused a commit at this log time: it may be far ahead of this node.
+  void note_log_time(std::int64_t ms) { latest_ms_ = std::max(latest_ms_, ms); }
+
+  // Of an attempt that has certainly not committed, or has released what it had staged.
+  void release_claims(Attempt& attempt);
+  // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
+  void release(base::ByteView id, std::vector<codec::KeyName> keys, std::uint32_t flags,
+               std::move_only_function<void(bool)> done = {});
+  // The same of what has staged something, or has sealed shards.
+  void release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+               std::uint32_t flags, std::move_only_function<void(bool)> done = {});
+  // Tells the keys of a transaction that has committed, and then has the decision forgotten.
+  void finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+              port::Closure done = {});
+  // Together with others, a little later.
+  void forget(const codec::TransactionName& name);
+  // Of what nobody waits for.
+  [[nodiscard]] base::Instant background_deadline();
+
+  ShardedContext& context;
+  ShardAccess& shards;
+  Errands errands;
+
+ private:
+  [[nodiscard]] bool look_at_version();
+  // `step`, for each of the keys; `who` becomes its value, or the name of a seal.
+  void tell(codec::Operation step, std::string who, std::vector<codec::KeyName> keys,
+            std::move_only_function<void(bool)> done);
+  void forget_now();
+
+  NodeRouter& home_;
+  const std::uint64_t process_;  // new with each start
+  std::uint64_t attempts_ = 0;
+  std::int64_t latest_ms_ = 0;
+  std::vector<codec::TransactionName> to_forget_;
+  bool is_available_ = false;
+};
+
+}  // namespace ostraka::router

@@ -1,0 +1,91 @@
+#include "router/internal/open_transaction.h"
+
+#include "router/internal/workspace.h"
+
+#include <deque>
+#include <utility>
+
+namespace ostraka::router {
+namespace {
+
+// Longer than the keys of a node that died stay staged: its client would only have to begin again.
+constexpr base::Duration kOpenPatience = base::Duration::milliseconds(2 * codec::kClaimLeaseMs);
+
+class OpenTransaction final : public Transaction {
+ public:
+  explicit OpenTransaction(Coordinator& coordinator)
+      : workspace_(std::make_shared<Workspace>(coordinator, coordinator.begin_attempt({}),
+                                               kOpenPatience)) {}
+  OpenTransaction(const OpenTransaction&) = delete;
+  OpenTransaction& operator=(const OpenTransaction&) = delete;
+  ~OpenTransaction() override {
+    *alive_ = nullptr;
+    workspace_->attempt().is_abandoned = true;
+    for (const Queued& queued : std::exchange(queue_, {})) {
+      queued.call->complete(base::fail(base::ErrorCode::cancelled));
+    }
+  }
+
+  void submit(Call& call) override { add({.call = &call, .commits = false}); }
+  void commit(Call& call) override { add({.call = &call, .commits = true}); }
+  [[nodiscard]] std::size_t in_flight() const override { return queue_.size(); }
+
+ private:
+  struct Queued {
+    Call* call;
+    bool commits;
+  };
+
+  void add(Queued queued) {
+    queue_.push_back(queued);
+    if (queue_.size() == 1) {
+      start_first();
+    }
+  }
+
+  void start_first() {
+    const Queued& first = queue_.front();
+    workspace_->attempt().deadline = first.call->deadline;
+    if (!first.commits) {
+      workspace_->execute(first.call->command, [alive = alive_](const Answer& answer) {
+        if (*alive != nullptr) {
+          (*alive)->end_first(view_of(answer));
+        }
+      });
+      return;
+    }
+    workspace_->commit([alive = alive_](const base::Status& status) {
+      if (*alive != nullptr) {
+        (*alive)->end_first(status.has_value() ? base::Result<base::ByteView>()
+                                               : std::unexpected(status.error()));
+      }
+    });
+  }
+
+  // Who hears of its call may end the transaction: that comes last.
+  void end_first(const base::Result<base::ByteView>& results) {
+    const Queued ended = queue_.front();
+    queue_.pop_front();
+    if (ended.commits && !results.has_value() &&
+        results.error().code == base::ErrorCode::conflict) {
+      ++workspace_->coordinator().context.counters.conflicts;
+    }
+    if (!queue_.empty()) {
+      start_first();
+    }
+    ended.call->complete(results);
+  }
+
+  const std::shared_ptr<Workspace> workspace_;
+  std::deque<Queued> queue_;  // the first one is under way
+  // Outlived by the closures of the workspace.
+  const std::shared_ptr<OpenTransaction*> alive_ = std::make_shared<OpenTransaction*>(this);
+};
+
+}  // namespace
+
+std::unique_ptr<Transaction> open_transaction(Coordinator& coordinator) {
+  return std::make_unique<OpenTransaction>(coordinator);
+}
+
+}  // namespace ostraka::router

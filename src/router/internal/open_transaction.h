@@ -1,0 +1,15 @@
+// A transaction whose client thinks between its commands (router::Transaction).
+//
+// Threads: one reactor.
+#pragma once
+
+#include "router/internal/coordinator.h"
+#include "router/router.h"
+
+#include <memory>
+
+namespace ostraka::router {
+
+[[nodiscard]] std::unique_ptr<Transaction> open_transaction(Coordinator& coordinator);
+
+}  // namespace ostraka::router

@@ -1,0 +1,248 @@
+#include "router/internal/two_phases.h"
+
+#include "codec/collection.h"
+#include "codec/result_value.h"
+#include "router/internal/round.h"
+
+#include <algorithm>
+#include <numeric>
+#include <set>
+#include <tuple>
+#include <utility>
+
+namespace ostraka::router {
+namespace {
+
+// The home shard has no claims, so it decides whenever it takes part. Else the first key's shard
+// does: its claim is the one that others wait for longest, and a commit releases it at once.
+codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
+  const auto rank = [](const codec::Operation& operation) {
+    return std::tuple(codec::has_no_key(operation.code), model::is_partitioned(operation.keyspace),
+                      operation.keyspace, operation.key);
+  };
+  const codec::Operation& first = *std::ranges::min_element(operations, {}, rank);
+  return {.keyspace = first.keyspace,
+          .key = model::is_partitioned(first.keyspace) ? std::string(first.key) : std::string()};
+}
+
+class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
+ public:
+  TwoPhases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+            std::vector<codec::Operation> operations,
+            std::move_only_function<void(base::Result<Committed>)> done)
+      : coordinator_(coordinator),
+        attempt_(std::move(attempt)),
+        operations_(std::move(operations)),
+        done_(std::move(done)),
+        name_{.id = attempt_->id,
+              .anchor = anchor_of(operations_),
+              .deadline_ms = coordinator.commit_deadline_ms()},
+        encoded_name_(codec::encode_name(name_)),
+        answers_(operations_.size()),
+        left_(operations_.size()) {
+    std::iota(left_.begin(), left_.end(), 0);
+  }
+
+  // Stages what does not lie with the anchor: after a split there may be more of that.
+  void go_on() {
+    if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
+      abort(std::unexpected(*reason));
+      return;
+    }
+    if (attempt_->is_abandoned) {
+      abort(base::fail(base::ErrorCode::cancelled));
+      return;
+    }
+    std::vector<codec::Operation> operations = {commit_step()};
+    for (const std::size_t i : left_) {
+      operations.push_back(operations_[i]);
+    }
+    const auto shards = shards_of(coordinator_.context, operations);
+    if (!shards.has_value()) {
+      base::is_retryable(shards.error().code) ? pause() : abort(std::unexpected(shards.error()));
+      return;
+    }
+    std::vector<std::size_t> here;
+    std::vector<std::size_t> elsewhere;
+    for (std::size_t i = 0; i < left_.size(); ++i) {
+      ((*shards)[i + 1] == shards->front() ? here : elsewhere).push_back(left_[i]);
+    }
+    left_ = std::move(here);
+    elsewhere.empty() ? commit(shards->front()) : stage(std::move(elsewhere));
+  }
+
+ private:
+  [[nodiscard]] codec::Operation commit_step() const {
+    return {.code = codec::OpCode::commit,
+            .keyspace = name_.anchor.keyspace,
+            .key = name_.anchor.key,
+            .key2 = encoded_name_};
+  }
+
+  void stage(std::vector<std::size_t> part) {
+    RoundRequest request{.first = codec::Operation{.code = codec::OpCode::stage,
+                                                   .keyspace = operations_[part.front()].keyspace,
+                                                   .key2 = encoded_name_},
+                         .deadline = attempt_->deadline};
+    for (const std::size_t i : part) {
+      const codec::Operation& operation = request.operations.emplace_back(operations_[i]);
+      if (!codec::has_no_key(operation.code)) {
+        staged_.insert({.keyspace = operation.keyspace, .key = std::string(operation.key)});
+      }
+    }
+    run_round(coordinator_, std::move(request),
+              [self = shared_from_this(), asked = std::move(part)](RoundOutcome outcome) {
+                self->on_staged(asked, std::move(outcome));
+              });
+  }
+
+  void on_staged(const std::vector<std::size_t>& part, RoundOutcome outcome) {
+    if (outcome.error.has_value()) {
+      abort(std::unexpected(not_committed(*outcome.error)));
+    } else if (outcome.refusal.has_value()) {
+      on_refused(*outcome.refusal);
+    } else {
+      for (std::size_t i = 0; i < part.size(); ++i) {
+        answers_[part[i]] = std::move(outcome.answers[i]);
+      }
+      go_on();
+    }
+  }
+
+  void commit(model::ShardId shard) {
+    std::string keys;
+    for (const codec::KeyName& key : staged_) {
+      codec::append_key_name(keys, key.keyspace, key.key);
+    }
+    codec::Operation step = commit_step();
+    step.value = keys;
+    codec::CommandBuilder command;
+    command.add(step);
+    for (const std::size_t i : left_) {
+      command.add(operations_[i]);
+    }
+    coordinator_.errands.ask(
+        {.shard = shard,
+         .command = base::Buffer::take(command.take()),
+         .deadline = attempt_->deadline},
+        [self = shared_from_this()](const Answer& answer) { self->on_decided(answer); });
+  }
+
+  void on_decided(const Answer& answer) {
+    if (coordinator_.errands.has_moved(answer)) {
+      pause();
+    } else if (answer.has_value()) {
+      answer->starts_with(static_cast<char>(codec::ValueKind::ok)) ? on_committed(*answer)
+                                                                   : on_refused(*answer);
+    } else if (base::certainty_of(answer.error().code) == base::Certainty::definite) {
+      abort(std::unexpected(answer.error()));
+    } else {
+      // Only the record knows. The leaders of the other shards will ask it.
+      attempt_->claimed.clear();
+      done_(base::fail(base::ErrorCode::unknown_outcome, answer.error().context));
+    }
+  }
+
+  // The releases leave before the answer: the client's next write comes behind them in each log.
+  void on_committed(base::ByteView results) {
+    for (const codec::KeyName& key : staged_) {
+      attempt_->claimed.erase(key);
+    }
+    for (std::size_t n = 0; n < left_.size() && !attempt_->claimed.empty(); ++n) {
+      const codec::Operation& operation = operations_[left_[n]];
+      if (!codec::has_no_key(operation.code)) {
+        attempt_->claimed.erase(
+            {.keyspace = operation.keyspace, .key = std::string(operation.key)});
+      }
+    }
+    coordinator_.release_claims(*attempt_);
+    if (!staged_.empty()) {
+      ++coordinator_.context.counters.transactions;
+      coordinator_.finish(name_, {staged_.begin(), staged_.end()});
+    }
+    results.remove_prefix(1);
+    for (const std::size_t i : left_) {
+      answers_[i] = codec::take_value(results).value_or(base::ByteView());
+    }
+    Committed committed;
+    for (const std::string& answer : answers_) {
+      committed.results += answer;
+    }
+    done_(std::move(committed));
+  }
+
+  void on_refused(const std::string& results) {
+    const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
+    if (!failure.has_value()) {
+      abort(Committed{.guards_held = false, .results = results});
+      return;
+    }
+    const auto is = [&failure](codec::Failure kind) {
+      return failure->integer == static_cast<std::int64_t>(kind);
+    };
+    if (is(codec::Failure::too_late)) {
+      coordinator_.note_log_time(base::Reader(failure->bytes).i64());
+    }
+    if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
+      abort(base::fail(base::ErrorCode::conflict));
+    } else if (is(codec::Failure::too_many_claims)) {
+      abort(base::fail(base::ErrorCode::busy, "too much is staged in a shard"));
+    } else {
+      abort(base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction"));
+    }
+  }
+
+  // No commit of it is on its way, and none will be: that needs no record.
+  void abort(base::Result<Committed> outcome) {
+    attempt_->claimed.merge(staged_);
+    coordinator_.release_claims(*attempt_);
+    done_(std::move(outcome));
+  }
+
+  void pause() {
+    coordinator_.errands.after(Errands::pause_after_moves(moves_++),
+                               [self = shared_from_this()] { self->go_on(); });
+  }
+
+  Coordinator& coordinator_;
+  const std::shared_ptr<Attempt> attempt_;
+  const std::vector<codec::Operation> operations_;
+  std::move_only_function<void(base::Result<Committed>)> done_;
+  const codec::TransactionName name_;
+  const std::string encoded_name_;
+  std::vector<std::string> answers_;  // by operation
+  std::vector<std::size_t> left_;     // operations that are not staged
+  std::set<codec::KeyName> staged_;   // or perhaps
+  unsigned moves_ = 0;
+};
+
+}  // namespace
+
+bool can_be_committed(const codec::Operation& operation) {
+  if (operation.code == codec::OpCode::run_script) {
+    return false;
+  }
+  if (codec::has_no_key(operation.code) ||
+      (!model::is_partitioned(operation.keyspace) && !model::is_partitioned(operation.keyspace2))) {
+    return true;
+  }
+  return !codec::has_second_key(operation.code) && !codec::has_key_list(operation.code) &&
+         !codec::is_about_many(operation.code);
+}
+
+void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+                          std::vector<codec::Operation> operations,
+                          std::move_only_function<void(base::Result<Committed>)> done) {
+  std::make_shared<TwoPhases>(coordinator, std::move(attempt), std::move(operations),
+                              std::move(done))
+      ->go_on();
+}
+
+base::Error not_committed(const base::Error& error) {
+  if (base::certainty_of(error.code) == base::Certainty::definite) {
+    return error;
+  }
+  return {base::ErrorCode::no_quorum, "one of its shards did not answer: " + error.to_string()};
+}
+
+}  // namespace ostraka::router

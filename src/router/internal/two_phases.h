@@ -1,0 +1,36 @@
+// Operations done in all of their shards or in none. All shards but one stage their parts; that one
+// then does its part and records the decision in one entry, and the answer is known. The others
+// hear of it afterwards. With keys of one shard it is one entry.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/operation.h"
+#include "router/internal/coordinator.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::router {
+
+struct Committed {
+  bool guards_held = true;  // else nothing was done
+  std::string results;      // as of one command with these operations
+};
+
+// Whether the operation can be a part of it: it has one key, or none but of whole keyspaces.
+[[nodiscard]] bool can_be_committed(const codec::Operation& operation);
+
+// What the operations point to is kept by `done`. All claims of the attempt are released.
+// Errors: conflict and other definite ones; unknown_outcome.
+void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+                          std::vector<codec::Operation> operations,
+                          std::move_only_function<void(base::Result<Committed>)> done);
+
+// Of a step before the commit: whatever became of that, the transaction was not done.
+[[nodiscard]] base::Error not_committed(const base::Error& error);
+
+}  // namespace ostraka::router

@@ -1,0 +1,95 @@
+// A transaction that looks before it writes. Its writes stay here until the commit; to read a key
+// that it has written, the shard is shown those writes. It holds nothing meanwhile, and commits
+// only if no key that it has looked at has changed.
+//
+// One call at a time. After an error every later call has the same one, and nothing was done.
+// Threads: one reactor. Lives in a shared_ptr; destruction asks nobody for anything.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/operation.h"
+#include "codec/transaction.h"
+#include "router/internal/coordinator.h"
+#include "router/internal/round.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::router {
+
+// By operation.
+using Answers = base::Result<std::vector<std::string>>;
+using OnAnswers = std::move_only_function<void(Answers)>;
+
+class Workspace : public std::enable_shared_from_this<Workspace> {
+ public:
+  // Of one key, between which its value is looked at: each look does the earlier ones again.
+  static constexpr std::size_t kWritesOfKeyMax = 1000;
+
+  // `patience`: for how long a read waits for writes that another transaction has staged.
+  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, base::Duration patience);
+  Workspace(const Workspace&) = delete;
+  Workspace& operator=(const Workspace&) = delete;
+  ~Workspace();
+
+  // Any command, as if it were done now. Errors, all definite: conflict; too_large; unsupported
+  // (it goes over keys that it does not name); those of shards.
+  void execute(base::Buffer command, OnAnswer done);
+  // Operations with one key each, all shards at once. What they point to may go when it returns.
+  void perform(const std::vector<codec::Operation>& operations, OnAnswers done);
+  // Releases the claims of the attempt. Errors: as above; unknown_outcome.
+  void commit(std::move_only_function<void(base::Status)> done);
+  // Of what cannot go on: nothing of it will be committed.
+  void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
+
+  [[nodiscard]] bool has_written() const { return has_written_; }
+  // All that it has used, or tried to.
+  void add_keys_to(std::set<codec::KeyName>& keys) const;
+  [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
+  [[nodiscard]] Attempt& attempt() const { return *attempt_; }
+
+ private:
+  struct Key {
+    std::optional<std::int64_t> stamp;  // when it was first looked at
+    std::vector<std::string> writes;    // commands
+    // Its first write has replaced it unseen: it does not matter what others do to it.
+    [[nodiscard]] bool is_replaced() const { return !stamp.has_value() && !writes.empty(); }
+  };
+  using Keys = std::map<codec::KeyName, Key>;
+  struct Look;
+  struct Part;
+
+  [[nodiscard]] base::Status plan(Look& look);
+  [[nodiscard]] base::Status plan_part(Look& look, Part& part);
+  void send(std::shared_ptr<Look> look);
+  [[nodiscard]] base::Status take(Look& look, std::vector<std::string>& results);
+  [[nodiscard]] base::Status take_view(Look& look, const Part& part, base::ByteView view);
+  [[nodiscard]] base::Status note_stamp(Key& key, base::ByteView stamp);
+  void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
+  void end(Look& look, const base::Status& status);
+  void hold(std::size_t bytes);
+
+  // workspace_commit.cc
+  void check_reads(std::move_only_function<void(base::Status)> done);
+  void commit_writes(std::move_only_function<void(base::Status)> done);
+
+  Coordinator& coordinator_;
+  const std::shared_ptr<Attempt> attempt_;
+  const base::Duration patience_;
+  Keys keys_;
+  std::size_t bytes_ = 0;    // counted in the load of the node
+  std::size_t moments_ = 0;  // at which shards were read
+  bool has_written_ = false;
+  std::optional<base::Error> failure_;
+};
+
+}  // namespace ostraka::router

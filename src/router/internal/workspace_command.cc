@@ -1,0 +1,109 @@
+// A whole command in a workspace: its guards first, then its operations in order, as many at once
+// as have one key each.
+#include "codec/collection.h"
+#include "codec/result_value.h"
+#include "router/internal/workspace.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::router {
+namespace {
+
+bool goes_alone(const codec::Operation& operation) {
+  return codec::has_second_key(operation.code) || codec::has_key_list(operation.code) ||
+         operation.code == codec::OpCode::run_script;
+}
+
+class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspace> {
+ public:
+  CommandInWorkspace(std::shared_ptr<Workspace> workspace, base::Buffer command,
+                     std::vector<codec::Operation> operations, OnAnswer done)
+      : workspace_(std::move(workspace)),
+        command_(std::move(command)),
+        operations_(std::move(operations)),
+        done_(std::move(done)) {}
+
+  void judge_guards() {
+    std::vector<codec::Operation> guards;
+    for (codec::Operation& operation : operations_) {
+      if (codec::is_guard(operation.code)) {
+        guards.push_back(std::exchange(operation, {.code = codec::OpCode::touch}));
+      }
+    }
+    if (guards.empty() && !operations_.empty()) {
+      go_on();
+      return;
+    }
+    workspace_->perform(guards, [self = shared_from_this()](const Answers& answers) {
+      if (!answers.has_value()) {
+        self->done_(std::unexpected(answers.error()));
+        return;
+      }
+      const auto failed = std::ranges::find_if_not(*answers, codec::begins_with_nil);
+      failed == answers->end() ? self->go_on() : self->done_(*failed);
+    });
+  }
+
+ private:
+  void go_on() {
+    const auto first = operations_.begin() + static_cast<std::ptrdiff_t>(next_);
+    if (first == operations_.end()) {
+      done_(std::move(results_));
+      return;
+    }
+    if (goes_alone(*first)) {
+      ++next_;
+      perform_alone(*first, [self = shared_from_this()](const Answer& answer) {
+        self->take(answer.has_value() ? Answers(std::vector{*answer})
+                                      : std::unexpected(answer.error()));
+      });
+      return;
+    }
+    const auto end = std::find_if(first, operations_.end(), goes_alone);
+    next_ += static_cast<std::size_t>(end - first);
+    workspace_->perform(
+        {first, end}, [self = shared_from_this()](const Answers& answers) { self->take(answers); });
+  }
+
+  void perform_alone(const codec::Operation& /*operation*/, OnAnswer done) {
+    workspace_->coordinator().errands.soon([then = std::move(done)]() mutable {
+      then(base::fail(base::ErrorCode::unsupported, "its keys are in different shards"));
+    });
+  }
+
+  void take(const Answers& answers) {
+    if (!answers.has_value()) {
+      workspace_->fail(answers.error());
+      done_(std::unexpected(answers.error()));
+      return;
+    }
+    for (const std::string& answer : *answers) {
+      results_ += answer;
+    }
+    go_on();
+  }
+
+  const std::shared_ptr<Workspace> workspace_;
+  const base::Buffer command_;
+  std::vector<codec::Operation> operations_;  // of it; guards that were judged are no more
+  OnAnswer done_;
+  std::size_t next_ = 0;
+  std::string results_;
+};
+
+}  // namespace
+
+void Workspace::execute(base::Buffer command, OnAnswer done) {
+  auto operations = codec::operations_of(command.view());
+  if (!operations.has_value()) {
+    fail(operations.error());  // the empty command tells it
+  }
+  std::make_shared<CommandInWorkspace>(
+      shared_from_this(), std::move(command),
+      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done))
+      ->judge_guards();
+}
+
+}  // namespace ostraka::router
