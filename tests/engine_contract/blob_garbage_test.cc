@@ -5,14 +5,13 @@
 #include "engine_rocksdb/internal/db_options.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
+#include "watched_env.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 
-#include <chrono>
 #include <cstdint>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace ostraka::engine_test {
@@ -26,7 +25,7 @@ class BlobGarbageTest : public testing::Test {
  protected:
   BlobGarbageTest() {
     options_.write_buffer_bytes = std::uint64_t{2} << 20;
-    engine_ = open_rocks(*env_, executor_, options_);
+    engine_ = open_rocks(env_, executor_, options_);
   }
 
   // 14 values that the next round overwrites, and two that stay.
@@ -43,11 +42,13 @@ class BlobGarbageTest : public testing::Test {
     engine_->flush([&flushed](const base::Status& status) { flushed = status.has_value(); });
     executor_.run();
     ASSERT_TRUE(flushed);
+    env_.settle();
   }
-  // Bytes and number of the files of a kind.
+  // Bytes and number of the files of a kind, when no merge is under way.
   std::pair<std::uint64_t, int> files(const std::string& kind) {
+    env_.settle();
     std::vector<rocksdb::Env::FileAttributes> all;
-    EXPECT_TRUE(env_->GetChildrenFileAttributes("/data/" + options_.folder, &all).ok());
+    EXPECT_TRUE(env_.GetChildrenFileAttributes("/data/" + options_.folder, &all).ok());
     std::pair<std::uint64_t, int> sum;
     for (const rocksdb::Env::FileAttributes& file : all) {
       if (file.name.ends_with(kind)) {
@@ -57,18 +58,9 @@ class BlobGarbageTest : public testing::Test {
     }
     return sum;
   }
-  // RocksDB merges the tables of level 0 on a thread of its own.
-  bool merges() {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-    while (files(".sst").second > engine_rocksdb::kLevel0FilesSmall &&
-           std::chrono::steady_clock::now() < end) {
-      std::this_thread::yield();
-    }
-    return files(".sst").second <= engine_rocksdb::kLevel0FilesSmall;
-  }
 
   CrashDisk disk_;
-  std::unique_ptr<rocksdb::Env> env_ = make_rocks_env(disk_);
+  WatchedEnv env_{make_rocks_env(disk_)};
   engine_rocksdb::Options options_;
   StepExecutor executor_;
   std::unique_ptr<port::Engine> engine_;
@@ -79,7 +71,7 @@ TEST_F(BlobGarbageTest, TakesNoMoreThanAboutTheData) {
   for (int round = 0; round < kRounds; ++round) {
     load(round);
     executor_.advance(options_.rest_interval);
-    ASSERT_TRUE(merges());
+    ASSERT_LE(files(".sst").second, engine_rocksdb::kLevel0FilesSmall) << "round " << round;
   }
   // Written: 80 MiB. Alive: 11. Ignored: 16, and what comes until the next merge.
   EXPECT_GT(files(".blob").first, std::uint64_t{11} << 20);

@@ -5,14 +5,13 @@
 #include "engine_rocksdb/internal/db_options.h"
 #include "rocks_disk.h"
 #include "step_executor.h"
+#include "watched_env.h"
 
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 
 #include <algorithm>
-#include <chrono>
 #include <string>
-#include <thread>
 #include <vector>
 
 namespace ostraka::engine_test {
@@ -33,27 +32,22 @@ class RestingTest : public testing::Test {
     engine_->flush([&flushed](const base::Status& status) { flushed = status.has_value(); });
     executor_.run();
     ASSERT_TRUE(flushed);
+    env_.settle();
   }
+  // When the merges that are due have ended.
   std::size_t tables() {
+    env_.settle();
     std::vector<std::string> names;
-    EXPECT_TRUE(env_->GetChildren("/data/" + options_.folder, &names).ok());
+    EXPECT_TRUE(env_.GetChildren("/data/" + options_.folder, &names).ok());
     return static_cast<std::size_t>(std::ranges::count_if(
         names, [](const std::string& name) { return name.ends_with(".sst"); }));
   }
-  // RocksDB merges on a thread of its own.
-  bool becomes(std::size_t count) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-    while (tables() != count && std::chrono::steady_clock::now() < end) {
-      std::this_thread::yield();
-    }
-    return tables() == count;
-  }
 
   CrashDisk disk_;
-  std::unique_ptr<rocksdb::Env> env_ = make_rocks_env(disk_);
+  WatchedEnv env_{make_rocks_env(disk_)};
   engine_rocksdb::Options options_;
   StepExecutor executor_;
-  std::unique_ptr<port::Engine> engine_ = open_rocks(*env_, executor_, options_);
+  std::unique_ptr<port::Engine> engine_ = open_rocks(env_, executor_, options_);
 };
 
 TEST_F(RestingTest, FilesOfALoadAreMergedWhenItHasGone) {
@@ -64,7 +58,7 @@ TEST_F(RestingTest, FilesOfALoadAreMergedWhenItHasGone) {
   }
   EXPECT_EQ(tables(), kFlushes);
   executor_.advance(options_.rest_interval);
-  EXPECT_TRUE(becomes(1)) << tables();
+  EXPECT_EQ(tables(), 1U);
   std::string value;
   EXPECT_TRUE(engine_->get(port::Family::data, "7", value, nullptr).value_or(false));
 
@@ -86,7 +80,7 @@ TEST_F(RestingTest, SmallFilesOfALoadWaitForMore) {
   }
   EXPECT_EQ(tables(), engine_rocksdb::kLevel0FilesSmall - 1U);
   executor_.advance(options_.rest_interval);
-  EXPECT_TRUE(becomes(1)) << tables();
+  EXPECT_EQ(tables(), 1U);
 }
 
 TEST_F(RestingTest, ALargeRangeThatWasRemovedIsMergedAwayWithoutAnotherWrite) {
@@ -103,7 +97,7 @@ TEST_F(RestingTest, ALargeRangeThatWasRemovedIsMergedAwayWithoutAnotherWrite) {
   ASSERT_TRUE(engine_->write(*batch).has_value());
   executor_.advance(options_.rest_interval);  // the one with the load
   executor_.advance(options_.rest_interval);
-  EXPECT_TRUE(becomes(0)) << tables();
+  EXPECT_EQ(tables(), 0U);
 }
 
 // As a node that is drained under load: one merge for all, and none for each.
@@ -130,12 +124,12 @@ TEST_F(RestingTest, UnderLoadRangesThatAreRemovedInARowAreMergedAwayTogether) {
     batch->remove_range(port::Family::history, std::string(1, first), first + std::string("z"));
     ASSERT_TRUE(engine_->write(*batch).has_value());
     pass_under_load(3);
-    EXPECT_GT(engine_->approximate_bytes({port::Family::history, "a", "c"}), 10'000'000U);
     EXPECT_EQ(tables(), 1U);  // a merge of them begins with a flush
+    EXPECT_GT(engine_->approximate_bytes({port::Family::history, "a", "c"}), 10'000'000U);
   }
   pass_under_load(2);
-  EXPECT_TRUE(becomes(1) && engine_->approximate_bytes({port::Family::history, "a", "c"}) == 0)
-      << tables();
+  EXPECT_EQ(tables(), 1U);
+  EXPECT_EQ(engine_->approximate_bytes({port::Family::history, "a", "c"}), 0U);
 }
 
 TEST_F(RestingTest, WhatIngestsLeaveStartsNoMerge) {
@@ -144,12 +138,14 @@ TEST_F(RestingTest, WhatIngestsLeaveStartsNoMerge) {
   for (int i = 0; i < 4; ++i) {
     load(std::size_t{1} << 10);
     const auto copy = engine_->export_ranges(*engine_->snapshot(), ranges, "copy");
+    // When a snapshot ends, RocksDB rewrites the oldest table to drop its sequence numbers.
+    env_.settle();
     ASSERT_TRUE(copy.has_value() && engine_->ingest_replacing(ranges, *copy, *extra).has_value());
   }
   load(std::size_t{1} << 10);
   EXPECT_EQ(tables(), 4U * 3U + 1U);
   executor_.advance(options_.rest_interval);  // at rest they are merged like any others
-  EXPECT_TRUE(becomes(1)) << tables();
+  EXPECT_EQ(tables(), 1U);
 }
 
 TEST(BackgroundPaceTest, IsAMultipleOfWhatIsWrittenWithinItsBounds) {

@@ -1,0 +1,72 @@
+// Lets a test wait until RocksDB's threads have nothing left to do. Before that the folder says
+// little: a merge has its output beside its inputs, and one that is due may not have begun.
+#pragma once
+
+#include <gtest/gtest.h>
+#include <rocksdb/env.h>
+
+#include <chrono>
+#include <condition_variable>
+#include <memory>
+#include <mutex>
+#include <utility>
+
+namespace ostraka::engine_test {
+
+class WatchedEnv final : public rocksdb::EnvWrapper {
+ public:
+  explicit WatchedEnv(std::unique_ptr<rocksdb::Env> env) : EnvWrapper(std::move(env)) {}
+  // A database is closed a moment before its last job returns.
+  ~WatchedEnv() override {
+    std::unique_lock lock(mutex_);
+    ended_.wait(lock, [this] { return jobs_ == 0; });
+  }
+  WatchedEnv(const WatchedEnv&) = delete;
+  WatchedEnv& operator=(const WatchedEnv&) = delete;
+  [[nodiscard]] const char* Name() const override { return "WatchedEnv"; }
+
+  void Schedule(void (*work)(void*), void* argument, Priority priority, void* tag,
+                void (*cancel)(void*)) override {
+    {
+      const std::scoped_lock lock(mutex_);
+      ++jobs_;
+    }
+    EnvWrapper::Schedule([](void* job) { end(job, &Job::work); },
+                         std::make_unique<Job>(this, work, cancel, argument).release(), priority,
+                         tag, [](void* job) { end(job, &Job::cancel); });
+  }
+
+  // A job gives up its inputs and schedules what follows from it before it returns, so there is no
+  // gap between two. Waiting takes no processor, of which merges get only what others leave.
+  void settle() {
+    constexpr std::chrono::seconds kLimit(100);  // ctest stops a test at 120
+    std::unique_lock lock(mutex_);
+    EXPECT_TRUE(ended_.wait_for(lock, kLimit, [this] { return jobs_ == 0; }))
+        << jobs_ << " flushes or merges do not end";
+  }
+
+ private:
+  using Function = void (*)(void*);
+  struct Job {
+    WatchedEnv* env;
+    Function work;
+    Function cancel;  // may be null
+    void* argument;
+  };
+
+  static void end(void* scheduled, Function Job::* how) {
+    const std::unique_ptr<Job> job(static_cast<Job*>(scheduled));
+    if (const Function function = (*job).*how; function != nullptr) {
+      function(job->argument);
+    }
+    const std::scoped_lock lock(job->env->mutex_);
+    --job->env->jobs_;
+    job->env->ended_.notify_all();
+  }
+
+  std::mutex mutex_;
+  std::condition_variable ended_;
+  int jobs_ = 0;  // scheduled or running
+};
+
+}  // namespace ostraka::engine_test
