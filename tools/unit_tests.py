@@ -4,7 +4,8 @@ that is built with sanitizers takes longer than most tests. Everything else is c
 
     tools/unit_tests.py --preset asan-ubsan [--jobs N] [-R PATTERN] [--others FILE]
 
-Prints what failed, what was skipped, which took longest, and "N passed, N failed, N skipped"."""
+Prints what failed (each ends with "failed: NAME" and up to three lines "why: ..."), what was
+skipped, which took longest, and "N passed, N failed, N skipped"."""
 
 import argparse
 import concurrent.futures
@@ -23,6 +24,10 @@ AT_ONCE = 50  # tests of one process: few starts, and none that all others wait 
 SECONDS = 600  # of one process
 SLOWEST = 10  # are named at the end
 FILTER = "--gtest_filter="
+WHY_LINES = 3  # of a failure: five of them fit into the last 25 lines of scripts/test
+WHY_COLUMNS = 180
+# Where a failure begins in all that a process printed: GoogleTest, sanitizers, assertions.
+FAULT = re.compile(r": Failure$|ERROR: \w+Sanitizer|runtime error: |[Aa]ssertion.* failed")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -97,7 +102,8 @@ def read_broken_off(printed: str, why: str) -> Results:
     for name in begun:
         ends = re.findall(r"\[ +(OK|FAILED|SKIPPED) +\] " + re.escape(name) + r"[ ,]", printed)
         if "FAILED" in ends or not ends:
-            results.failed[name] = printed
+            own = printed[printed.find(f"[ RUN      ] {name}\n"):]
+            results.failed[name] = own.partition("\n[ RUN      ]")[0]
         elif "SKIPPED" in ends:
             results.skipped.add(name)
         else:
@@ -165,6 +171,17 @@ def run_all(programs: dict[Program, list[str]], jobs: int) -> Results:
     return results
 
 
+def why_of(printed: str) -> list[str]:
+    """The place and the values of the first failure in what a test printed, in a few lines."""
+    # Values take a line each, after that of their expression.
+    text = re.sub(r"\n +Which is: ", " = ", printed)
+    text = re.sub(r"\n(?: +Actual: |(?=Expected: (?:true|false)$))", ", ", text, flags=re.MULTILINE)
+    lines = [line.strip() for line in text.splitlines()
+             if line.strip() and not line.startswith(("[", "Expected equality of these values"))]
+    first = next((at for at, line in enumerate(lines) if FAULT.search(line)), 0)
+    return [line[:WHY_COLUMNS] for line in lines[first:first + WHY_LINES]]
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -182,6 +199,8 @@ def main() -> int:
     results = run_all(programs_of(tests), arguments.jobs)
     for name, printed in sorted(results.failed.items()):
         print(f"{printed}\n  failed: {name}")
+        for line in why_of(printed):
+            print(f"    why: {line}")
     for name in sorted(results.seconds, key=lambda name: -results.seconds[name])[:SLOWEST]:
         print(f"  {results.seconds[name]:.1f} s: {name}")
     for name in sorted(results.skipped):

@@ -63,6 +63,26 @@ class UnitTestsTest(unittest.TestCase):
         self.assertEqual(set(results.failed), {"A.Fails", "A.Ends", "B.Ends"})
         self.assertIn("ended with 9", results.failed["A.Ends"])
 
+    def test_before_a_crash_a_failure_has_only_its_own_lines(self):
+        results = self.run_tests("A.Passes", "A.Fails", "A.Ends")
+        self.assertEqual(results.failed["A.Fails"],
+                         "[ RUN      ] A.Fails\n[  FAILED  ] A.Fails (0 ms)")
+
+    def test_why_has_place_and_values(self):
+        unequal = ("a.cc:7\nExpected equality of these values:\n  tables()\n    Which is: 14\n"
+                   "  3 * 4\n    Which is: 12\na.cc:9\nFailed")
+        self.assertEqual(unit_tests.why_of(unequal), ["a.cc:7", "tables() = 14", "3 * 4 = 12"])
+        untrue = "a.cc:7\nValue of: merges()\n  Actual: false\nExpected: true\nround 19"
+        self.assertEqual(unit_tests.why_of(untrue),
+                         ["a.cc:7", "Value of: merges(), false, Expected: true", "round 19"])
+
+    def test_why_of_a_process_that_ended(self):
+        leak = "[ RUN      ] A.B\nchatter\n==1==ERROR: LeakSanitizer: leaks\nended with 23"
+        self.assertEqual(unit_tests.why_of(leak),
+                         ["==1==ERROR: LeakSanitizer: leaks", "ended with 23"])
+        self.assertEqual(unit_tests.why_of("[ RUN      ] A.B\n\nstopped after 600 s"),
+                         ["stopped after 600 s"])
+
     def test_a_leak_at_the_end_fails(self):
         results = self.run_tests("A.Leaks", "A.Passes")
         self.assertEqual(len(results.failed), 1)
