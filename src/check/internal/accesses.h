@@ -1,0 +1,82 @@
+// A history of transactions, indexed by who did what to which key. See check/transactions.h.
+#pragma once
+
+#include "check/internal/wording.h"
+#include "check/transactions.h"
+
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+namespace ostraka::check::internal {
+
+using Index = std::uint32_t;
+inline constexpr Index kNoIndex = std::numeric_limits<Index>::max();
+
+// What one transaction did to one key, as far as others are concerned.
+struct Touch {
+  std::uint64_t key = 0;
+  Index transaction = kNoIndex;
+  // Its writes are these and those between them in Accesses::writes.
+  Index first_write = kNoIndex;
+  Index last_write = kNoIndex;
+  // The read that shows what the transaction found there: the first `found_count` of its values.
+  const MicroOperation* read = nullptr;
+  Index found_count = 0;
+  Index found_write = kNoIndex;  // of the last of them; set by resolve_reads()
+
+  [[nodiscard]] bool writes() const { return first_write != kNoIndex; }
+  [[nodiscard]] std::span<const std::uint64_t> found() const {
+    return std::span(read->seen).first(found_count);
+  }
+};
+
+struct Write {
+  std::uint64_t value = 0;
+  Index touch = kNoIndex;
+};
+
+struct KeyAccesses {
+  bool is_list = false;  // neither when nobody writes it
+  bool is_register = false;
+  std::vector<Index> touches;
+  std::vector<std::pair<std::uint64_t, Index>> writes_by_value;  // sorted
+  std::vector<Index> order;  // the writes of a list's longest read; set by resolve_reads()
+
+  [[nodiscard]] Index write_of(std::uint64_t value) const;  // or kNoIndex
+};
+
+// Points into the history, which must outlive it.
+struct Accesses {
+  std::vector<Touch> touches;      // by transaction, then by key
+  std::vector<Index> first_touch;  // by transaction, and one more for the end
+  std::vector<Write> writes;
+  std::map<std::uint64_t, KeyAccesses> keys;
+  std::vector<bool> is_committed;  // ok; after resolve_reads() also unknown and read by one
+
+  [[nodiscard]] const Touch& touch_of(Index write) const { return touches[writes[write].touch]; }
+  [[nodiscard]] Index writer(Index write) const { return touch_of(write).transaction; }
+  [[nodiscard]] std::span<const Touch> touches_of(Index transaction) const {
+    return std::span(touches).subspan(first_touch[transaction],
+                                      first_touch[transaction + 1] - first_touch[transaction]);
+  }
+};
+
+// The report with which a stage ends the check; nothing when the next stage shall go on.
+using Finding = std::optional<IsolationReport>;
+
+[[nodiscard]] IsolationReport violation(Anomaly anomaly, std::string reason,
+                                        std::vector<std::size_t> transactions);
+[[nodiscard]] IsolationReport undecided(std::string reason,
+                                        std::vector<std::size_t> transactions = {});
+
+// Fills `accesses`. Finds histories that cannot be judged, and reads that contradict what their
+// own transaction did before them.
+[[nodiscard]] Finding index_accesses(std::span<const Transaction> history, const Wording& words,
+                                     Accesses& accesses);
+
+}  // namespace ostraka::check::internal

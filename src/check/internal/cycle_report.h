@@ -1,0 +1,16 @@
+// Names a cycle and puts each of its dependencies into words. See check/transactions.h.
+#pragma once
+
+#include "check/internal/accesses.h"
+#include "check/internal/cycles.h"
+#include "check/internal/wording.h"
+#include "check/transactions.h"
+
+#include <span>
+
+namespace ostraka::check::internal {
+
+[[nodiscard]] IsolationReport report_cycle(std::span<const Hop> cycle, const Accesses& accesses,
+                                           const Wording& words);
+
+}  // namespace ostraka::check::internal

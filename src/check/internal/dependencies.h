@@ -1,0 +1,16 @@
+// Infers the edges of a graph from accesses whose reads are resolved. Each holds in every execution
+// that the level allows and that explains the history. See check/transactions.h.
+#pragma once
+
+#include "check/internal/accesses.h"
+#include "check/internal/graph.h"
+#include "check/transactions.h"
+
+#include <span>
+
+namespace ostraka::check::internal {
+
+void add_dependencies(Isolation level, std::span<const Transaction> history,
+                      const Accesses& accesses, Graph& graph);
+
+}  // namespace ostraka::check::internal
