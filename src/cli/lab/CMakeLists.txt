@@ -3,18 +3,21 @@ ostraka_module(
   LAYER 5c
   SOURCES
     check_command.cc
+    check_transactions.cc
     commands.cc
     history_jsonl.cc
     internal/files.cc
     lab_command.cc
     placement_sim.cc
     sim_command.cc
-  HEADERS check_command.h commands.h history_jsonl.h placement_sim.h sim_command.h
+    transactions_jsonl.cc
+  HEADERS check_command.h check_transactions.h commands.h history_jsonl.h placement_sim.h
+          sim_command.h transactions_jsonl.h
   INTERNAL_HEADERS internal/files.h
   DEPS base check cli gateway/http lab/core lab/protocols lab/web net placement
        protocol/engines sim
-  TESTS commands_test.cc history_jsonl_test.cc
-  FUZZ history_fuzz.cc
+  TESTS commands_test.cc history_jsonl_test.cc transactions_jsonl_test.cc
+  FUZZ history_fuzz.cc transactions_fuzz.cc
   EXTERNAL fmt::fmt CLI11::CLI11 nlohmann_json::nlohmann_json)
 
 ostraka_binary(NAME ostraka-lab MODULE cli/lab SOURCES main.cc EXTERNAL ostraka_allocator)

@@ -1,6 +1,7 @@
 #include "cli/lab/check_command.h"
 
 #include "check/linearizability.h"
+#include "cli/lab/check_transactions.h"
 #include "cli/lab/commands.h"
 #include "cli/lab/history_jsonl.h"
 #include "cli/laboratory.h"
@@ -61,8 +62,12 @@ void print_json(const check::Report& report, const RecordedHistory& history, che
 }  // namespace
 
 int run_check(const CheckArguments& arguments) {
+  if (const auto isolation = isolation_named(arguments.level)) {
+    return check_transactions(*isolation, arguments);
+  }
   if (arguments.level != "linearizable") {
-    complain("check: --level '" + arguments.level + "' is unknown; known: linearizable");
+    complain("check: --level '" + arguments.level +
+             "' is unknown; known: linearizable, snapshot, serializable, strict-serializable");
     return kExitUsage;
   }
   if (arguments.model != "register" && arguments.model != "kv" && arguments.model != "counter") {
@@ -105,7 +110,9 @@ class CheckCommand final : public Command {
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand(std::string(kCheck.name), std::string(kCheck.summary));
     app->add_option("--model", arguments_.model, "register, kv or counter")->capture_default_str();
-    app->add_option("--level", arguments_.level, "linearizable")->capture_default_str();
+    app->add_option("--level", arguments_.level,
+                    "linearizable; of transactions: snapshot, serializable or strict-serializable")
+        ->capture_default_str();
     app->add_flag("--json", arguments_.json, "Print the verdict as JSON");
     app->add_option("file", arguments_.file, "The history, one JSON object a line")->required();
     app->footer(
@@ -118,7 +125,21 @@ class CheckCommand final : public Command {
         "file "
         "counts.\n"
         "Exit codes: 0 valid, 1 invalid (with the smallest window found that fails), 2 bad input.\n"
-        "Example: ostraka check --model register --level linearizable history.jsonl");
+        "Example: ostraka check --model register --level linearizable history.jsonl\n\n"
+        "Transactions (no --model): the same lines with \"f\":\"txn\", no key, and a list as "
+        "value:\n"
+        "  "
+        "{\"process\":0,\"type\":\"invoke\",\"value\":[[\"append\",\"x\",2],[\"r\",\"x\",null]]}\n"
+        "  {\"process\":0,\"type\":\"ok\",\"value\":[[\"append\",\"x\",2],[\"r\",\"x\",[1,2]]]}\n"
+        "  A list has [\"append\",key,element] and is read whole; a register has "
+        "[\"w\",key,value]\n"
+        "  and is read as [\"r\",key,value]. Both begin empty, which reads as null.\n"
+        "  Keys and values are integers or strings; no value is written twice to a key.\n"
+        "  Time is on every line or on none; only strict-serializable orders by it. At most 512 "
+        "MiB.\n"
+        "  Invalid names an anomaly and its transactions: T7 is the one invoked in line 7.\n"
+        "  Undecided (out of budget) exits with 1. Lists show more anomalies than registers.\n"
+        "Example: ostraka check --level strict-serializable transactions.jsonl");
     return app;
   }
   int run() override { return run_check(arguments_); }

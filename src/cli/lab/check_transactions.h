@@ -1,0 +1,17 @@
+// `ostraka check` at the levels of transactions: reads the file and prints the verdict.
+#pragma once
+
+#include "check/transactions.h"
+#include "cli/lab/check_command.h"
+
+#include <optional>
+#include <string_view>
+
+namespace ostraka::cli {
+
+[[nodiscard]] std::optional<check::Isolation> isolation_named(std::string_view level);
+
+// The exit codes of run_check().
+[[nodiscard]] int check_transactions(check::Isolation level, const CheckArguments& arguments);
+
+}  // namespace ostraka::cli
