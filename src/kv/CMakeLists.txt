@@ -158,6 +158,7 @@ ostraka_module(
     shard_test.cc
     sorted_set_test.cc
     split_test.cc
+    steps_test.cc
     stream_test.cc
     state_machine_test.cc
     test_world.h

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/one_of_test.h"
 #include "kv/test_world.h"
+#include "kv/unfinished.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -27,6 +28,7 @@ std::string keyed(std::uint8_t kind, base::ByteView rest) {
 void use(kv::StateMachine& machine) {
   static_cast<void>(machine.expired_command(base::WallTime::from_milliseconds(1'000'000'000), 16));
   static_cast<void>(machine.collect_garbage(16));
+  static_cast<void>(machine.unfinished(base::WallTime::from_milliseconds(1'000'000'000), 16));
 }
 
 // Records: family, key behind the shard, value.

@@ -67,7 +67,11 @@ constexpr std::array kFailureNames = {"",
                                       "fewer_than_entries",
                                       "refused",
                                       "no_registers",
-                                      "damaged_registers"};
+                                      "damaged_registers",
+                                      "claimed",
+                                      "too_late",
+                                      "too_many_claims",
+                                      "several_shards"};
 
 std::string next_text(codec::ResultReader& reader) {
   codec::ResultValue value;

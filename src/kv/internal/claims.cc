@@ -40,6 +40,7 @@ std::string encode_claimed(const ClaimQueue& queue) {
   for (const KeyClaim& claim : queue) {
     writer.raw(claim.id);
     writer.u8(claim.is_passing ? 1 : 0);
+    writer.i64(claim.since);
     writer.i64(claim.heard_ms);
     writer.bytes(claim.name);
     writer.varint(claim.version);
@@ -65,6 +66,7 @@ ClaimQueue read_queue(base::Reader& in) {
     KeyClaim& claim = queue.emplace_back();
     claim.id = in.raw(codec::kTransactionIdBytes);
     claim.is_passing = in.u8() != 0;
+    claim.since = in.i64();
     claim.heard_ms = in.i64();
     claim.name = in.bytes();
     claim.version = in.varint();

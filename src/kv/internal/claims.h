@@ -1,5 +1,5 @@
-// What transactions over shards have in one shard: for each key those that claim it, in the order
-// in which they came, with what the first has staged; and the decisions that were taken here.
+// What transactions over shards have in one shard: for each key those that claim it, the oldest
+// first, with what the first has staged; and the decisions that were taken here.
 //
 // All of it is in memory, so that a shard without claims pays one comparison. The engine gets what
 // has changed when it gets the keys: a claim that comes and goes between two batches never reaches
@@ -25,6 +25,7 @@ namespace ostraka::kv {
 struct KeyClaim {
   std::string id;
   bool is_passing = false;
+  std::int64_t since = 0;     // its rank in the queue: the lower, the older
   std::int64_t heard_ms = 0;  // log time
   // From here on: of one that is staged. It ends only by the decision.
   std::string name = {};      // codec::TransactionName

@@ -7,6 +7,7 @@
 #include "versioned/key.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -90,9 +91,6 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
     return {};
   }
   switch (command.front().code) {
-    case OpCode::claim:
-      claim(command, out);
-      return {};
     case OpCode::stage:
       return stage(command, version, out);
     case OpCode::commit:
@@ -103,8 +101,8 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
       break;
   }
   for (const Operation& operation : command) {
-    if (operation.code == OpCode::settle) {
-      settle(operation, out);
+    if (operation.code == OpCode::claim || operation.code == OpCode::settle) {
+      operation.code == OpCode::claim ? claim(operation, out) : settle(operation, out);
       continue;
     }
     if (operation.code == OpCode::release) {
@@ -129,32 +127,31 @@ bool Steps::has_turn(base::ByteView key, base::ByteView id) const {
                      [](const KeyClaim& c) { return c.is_passing; });
 }
 
-// Nothing behind a key that has to be waited for: keys are had in their order, so no circle of
-// transactions can wait for each other.
-void Steps::claim(Command command, Writer& out) {
-  bool waits = false;
-  for (const Operation& operation : command) {
-    if (waits) {
-      out.nil();
-      continue;
+// All queues are in one order, so no circle of transactions can wait for each other. What is staged
+// stays in front: it waits for nobody.
+void Steps::claim(const Operation& operation, Writer& out) {
+  const auto rank = [](const KeyClaim& each) {
+    return std::tuple(!each.is_staged(), each.since, base::ByteView(each.id));
+  };
+  bool is_full = false;
+  state_.claims.edit(operation.key, [&](ClaimQueue& queue) {
+    if (const auto own = std::ranges::find(queue, operation.value, &KeyClaim::id);
+        own != queue.end()) {
+      own->heard_ms = now_ms();
+      return;
     }
-    bool is_full = false;
-    state_.claims.edit(operation.key, [&](ClaimQueue& queue) {
-      if (const auto own = std::ranges::find(queue, operation.value, &KeyClaim::id);
-          own != queue.end()) {
-        own->heard_ms = now_ms();
-        return;
-      }
-      is_full = queue.size() >= kClaimsMax || state_.claims.bytes() > kClaimedBytesMax;
-      if (!is_full) {
-        queue.push_back({.id = std::string(operation.value),
-                         .is_passing = (operation.flags & codec::kClaimPassing) != 0,
-                         .heard_ms = now_ms()});
-      }
-    });
-    waits = is_full || !has_turn(operation.key, operation.value);
-    is_full ? out.failure(Failure::too_many_claims) : out.integer(waits ? 0 : 1);
-  }
+    is_full = queue.size() >= kClaimsMax || state_.claims.bytes() > kClaimedBytesMax;
+    if (!is_full) {
+      KeyClaim added{.id = std::string(operation.value),
+                     .is_passing = (operation.flags & codec::kClaimPassing) != 0,
+                     .since = operation.number,
+                     .heard_ms = now_ms()};
+      const auto place = std::ranges::upper_bound(queue, rank(added), {}, rank);
+      queue.insert(place, std::move(added));
+    }
+  });
+  is_full ? out.failure(Failure::too_many_claims)
+          : out.integer(has_turn(operation.key, operation.value) ? 1 : 0);
 }
 
 base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& out) {
@@ -413,6 +410,9 @@ void Steps::drop_claim(base::ByteView key, base::ByteView id) {
 }
 
 void Steps::note_changed(base::ByteView key) {
+  if (!state_.extent.bounds().has_value()) {
+    return;  // only a damaged state has claims there
+  }
   std::string stored;
   versioned::append_prefix(stored, state_.prefix(state_.extent.bounds()->keyspace));
   state_.extent.append_position(stored, key);
@@ -423,7 +423,7 @@ Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
   Unfinished found;
   const Claims& claims = state_.claims;
   found.is_anything_left = claims.has_claims() || !claims.decisions().empty();
-  if (state_.extent.frozen()) {
+  if (state_.extent.frozen() || (claims.has_claims() && !state_.extent.bounds().has_value())) {
     return found;  // the neighbour takes all of it, or it is looked at again after the thaw
   }
   const std::int64_t overdue = now.as_milliseconds() - codec::kClaimLeaseMs;

@@ -81,7 +81,7 @@ class Steps {
   [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
 
   // steps.cc
-  void claim(Command command, Writer& out);
+  void claim(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status stage(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status try_out(Command operations, Staged& staged, Writer& out);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);

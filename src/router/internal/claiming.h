@@ -1,8 +1,9 @@
-// Takes a place in the queues of keys, one key after the other in their order, and waits for its
-// turn at each. So whoever has met a transaction is not overtaken again, and no circle can form.
+// Takes a place in the queues of keys, all at once, and waits for its turn at each. Every queue is
+// in the order of age, so whoever waits, waits for somebody older or for one that is staged, which
+// waits for nobody: no circle can form, and the oldest is never kept from its keys.
 //
-// That is for fairness only: a claim that has lapsed meanwhile makes its transaction begin again,
-// and nothing worse. Threads: one reactor.
+// That is for fairness only: a claim that has lapsed, or was passed by an older one that came late,
+// makes its transaction begin again, and nothing worse. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -16,10 +17,14 @@
 
 namespace ostraka::router {
 
-// Keys of whole keyspaces are left out. `flags`: of the operation `claim`. Whatever the end, the
-// attempt knows what it has to release.
-void claim_in_order(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                    const std::set<codec::KeyName>& keys, std::uint32_t flags,
-                    std::move_only_function<void(base::Status)> done);
+struct Claimant {
+  std::int64_t since = 0;  // Coordinator::next_rank(); the same for all attempts of a command
+  bool is_passing = false;
+};
+
+// Keys of whole keyspaces are left out. Whatever the end, the attempt knows what it has to release.
+void claim_keys(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+                const std::set<codec::KeyName>& keys, Claimant claimant,
+                std::move_only_function<void(base::Status)> done);
 
 }  // namespace ostraka::router

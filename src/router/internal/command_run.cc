@@ -80,14 +80,18 @@ void CommandRun::try_again() {
     return;
   }
   note_named_keys();
-  claim_in_order(coordinator_, attempt_, keys_, only_shard_.has_value() ? codec::kClaimPassing : 0,
-                 [self = shared_from_this()](const base::Status& claimed) {
-                   if (claimed.has_value()) {
-                     self->run();
-                   } else {
-                     self->on_tried(std::unexpected(not_committed(claimed.error())));
-                   }
-                 });
+  if (!since_.has_value()) {
+    since_ = coordinator_.next_rank();
+  }
+  claim_keys(coordinator_, attempt_, keys_,
+             {.since = *since_, .is_passing = only_shard_.has_value()},
+             [self = shared_from_this()](const base::Status& claimed) {
+               if (claimed.has_value()) {
+                 self->run();
+               } else {
+                 self->on_tried(std::unexpected(not_committed(claimed.error())));
+               }
+             });
 }
 
 void CommandRun::run() {

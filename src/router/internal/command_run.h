@@ -11,6 +11,7 @@
 #include "router/internal/coordinator.h"
 #include "router/router.h"
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
@@ -48,6 +49,7 @@ class CommandRun : public std::enable_shared_from_this<CommandRun> {
   std::shared_ptr<Attempt> attempt_;
   std::optional<model::ShardId> only_shard_;  // of the attempt
   std::set<codec::KeyName> keys_;             // known so far, from the first claim on
+  std::optional<std::int64_t> since_;         // its rank in the queues
   unsigned conflicts_ = 0;
   unsigned moves_ = 0;
 };

@@ -41,6 +41,12 @@ std::shared_ptr<Attempt> Coordinator::begin_attempt(base::Instant deadline) {
   return std::make_shared<Attempt>(Attempt{.id = std::move(id), .deadline = deadline});
 }
 
+std::int64_t Coordinator::next_rank() {
+  constexpr std::int64_t kRanksPerMs = 1000;
+  last_rank_ = std::max(last_rank_ + 1, log_time_ms() * kRanksPerMs);
+  return last_rank_;
+}
+
 std::int64_t Coordinator::commit_deadline_ms() {
   return std::max(log_time_ms(), latest_ms_) + kCommitWithinMs;
 }

@@ -38,6 +38,8 @@ class Coordinator {
 
   [[nodiscard]] std::shared_ptr<Attempt> begin_attempt(base::Instant deadline);
   [[nodiscard]] std::int64_t log_time_ms() { return home_.log_time_now().as_milliseconds(); }
+  // Of a command that begins to wait now. Clocks that differ change who goes first, nothing else.
+  [[nodiscard]] std::int64_t next_rank();
   // Until when, by log time, an attempt that is staged now may commit.
   [[nodiscard]] std::int64_t commit_deadline_ms();
   // A shard has refused a commit at this log time: it may be far ahead of this node.
@@ -74,6 +76,7 @@ class Coordinator {
   const std::uint64_t process_;  // new with each start
   std::uint64_t attempts_ = 0;
   std::int64_t latest_ms_ = 0;
+  std::int64_t last_rank_ = 0;
   std::vector<codec::TransactionName> to_forget_;
   bool is_available_ = false;
 };

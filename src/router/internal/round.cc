@@ -91,6 +91,12 @@ class Round : public std::enable_shared_from_this<Round> {
       outcome_.error = outcome_.error.value_or(answer.error());
       return;
     }
+    // Each shard bounds its own part; a thousand of them would fill the memory.
+    bytes_ += answer->size();
+    if (bytes_ > coordinator_.context.options.node_bytes_max) {
+      outcome_.error = {base::ErrorCode::too_large, "the answer to one command"};
+      return;
+    }
     base::ByteView results = *answer;
     const bool is_refused = request_.first.has_value()
                                 ? !results.starts_with(static_cast<char>(codec::ValueKind::ok))
@@ -132,6 +138,7 @@ class Round : public std::enable_shared_from_this<Round> {
   RoundOutcome outcome_;
   std::vector<std::size_t> left_;  // without an answer, and not under way
   std::size_t open_ = 0;
+  std::size_t bytes_ = 0;  // of answers
   unsigned moves_ = 0;
 };
 

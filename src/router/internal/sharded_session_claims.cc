@@ -41,7 +41,9 @@ base::Buffer ShardedSession::keep_order(Branch& branch, const RoutedCall& routed
     branch.order = {.refusals = branch.entry->refusals};
   }
   BranchOrder& order = branch.order;
-  const bool follows = (routed.keys & (reads ? order.written : order.written | order.read)) != 0;
+  // A read behind a read matters where both may go through the log, which is among writes only.
+  const bool follows =
+      (!reads || order.written != 0) && (routed.keys & (order.written | order.read)) != 0;
   (reads ? order.read : order.written) |= routed.keys;
   if (routed.horizon.has_value() && routed.horizon->map_number == context_.map_number()) {
     command = base::Buffer::take(

@@ -13,8 +13,7 @@
 namespace ostraka::router {
 namespace {
 
-// The home shard has no claims, so it decides whenever it takes part. Else the first key's shard
-// does: its claim is the one that others wait for longest, and a commit releases it at once.
+// The home shard has no claims, so it decides whenever it takes part.
 codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
   const auto rank = [](const codec::Operation& operation) {
     return std::tuple(codec::has_no_key(operation.code), model::is_partitioned(operation.keyspace),

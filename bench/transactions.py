@@ -1,0 +1,116 @@
+#!/usr/bin/env python3
+"""Figures of transactions over shards: what docs/benchmarks.md tells under that name. Needs a
+machine that does nothing else.
+
+  apart   MSET and MGET of two keys in two shards against two keys in one, and MGET over ten
+  bank    64 clients move money between 20 accounts in 5 shards
+"""
+import argparse
+import random
+import selectors
+import socket
+import statistics
+import sys
+import time
+from dataclasses import dataclass
+from typing import Any
+
+import commands
+import reshape
+import shards
+
+ACCOUNTS = [f"{letter}:account" for letter in "abcdefghijklmnopqrst"]
+CLIENTS = 64
+REPLY_LINES = 6  # of MULTI, two commands, and the array of EXEC
+
+
+def create(system: Any, cuts: str) -> None:
+    operator = reshape.Operator(system)
+    operator.order("keyspace", "create", "apart", "--db", shards.DATABASE, "--partition", "range",
+                   *shards.NEVER_CUT, "--split-at", *cuts)
+    time.sleep(2)  # until each node has heard of it
+
+
+def apart(args: argparse.Namespace) -> None:
+    def each(verb: str, letters: list[str], clients: int) -> Any:
+        value = " __value__" if verb == "MSET" else ""
+        words = " ".join(f"{letter}__key__{value}" for letter in letters)
+        return lambda: shards.measure(system, lambda: [
+            shards.begin(system.ports, shards.DATABASE, "--duration", args.seconds, "--clients",
+                         clients, "--command", f"{verb} {words}")])
+
+    with shards.cluster(args) as system:
+        create(system, "bcdefghij")
+        for verb in ("MSET", "MGET"):
+            for clients in (CLIENTS, 1):
+                ways = {"one shard": each(verb, ["a", "aa"], clients),
+                        "two shards": each(verb, ["a", "b"], clients)}
+                if verb == "MGET":
+                    ways["ten keys, ten shards"] = each(verb, list("abcdefghij"), clients)
+                shards.in_turn(args, f"{verb}, {clients} clients", ways)
+
+
+@dataclass
+class Teller:
+    connection: socket.socket
+    sent_at: float = 0.0
+    reply: bytes = b""
+    transfers: int = 0
+
+    def send(self) -> None:
+        giver, taker = random.sample(ACCOUNTS, 2)
+        self.sent_at, self.reply = time.monotonic(), b""
+        self.connection.sendall(commands.encode("MULTI") + commands.encode("DECRBY", giver, 1) +
+                                commands.encode("INCRBY", taker, 1) + commands.encode("EXEC"))
+
+
+def bank(args: argparse.Namespace) -> None:
+    with shards.cluster(args) as system, selectors.DefaultSelector() as selector:
+        create(system, "eimq")
+        tellers = []
+        for number in range(CLIENTS):
+            address = ("127.0.0.1", system.ports[number % len(system.ports)])
+            teller = Teller(socket.create_connection(address, commands.PATIENCE_SECONDS))
+            teller.connection.sendall(commands.encode("SELECT", shards.DATABASE))
+            commands.expect(teller.connection, b"+OK\r\n")
+            selector.register(teller.connection, selectors.EVENT_READ, teller)
+            tellers.append(teller)
+        for teller in tellers:
+            teller.send()
+        seconds = args.seconds * args.rounds
+        end = time.monotonic() + seconds
+        waits_ms: list[float] = []
+        while time.monotonic() < end:
+            for key, _ in selector.select(1):
+                teller = key.data
+                teller.reply += teller.connection.recv(4096)
+                if b"\n-" in teller.reply:
+                    sys.exit(f"a transfer failed: {teller.reply!r}")
+                if teller.reply.count(b"\n") == REPLY_LINES:
+                    waits_ms.append((time.monotonic() - teller.sent_at) * 1000)
+                    teller.transfers += 1
+                    teller.send()
+        waiting_ms = max(time.monotonic() - teller.sent_at for teller in tellers) * 1000
+        counts = [teller.transfers for teller in tellers]
+        print(f"{len(waits_ms) / seconds:,.0f} transfers/s; p50 {statistics.median(waits_ms):.1f} "
+              f"ms, p99 {statistics.quantiles(waits_ms, n=100)[-1]:.1f}, longest "
+              f"{max(*waits_ms, waiting_ms):.1f}; a client made {min(counts)} to {max(counts)}")
+
+
+FIGURES = {figure.__name__: figure for figure in (apart, bank)}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("figures", nargs="+", choices=FIGURES)
+    parser.add_argument("--seconds", type=float, default=2, help="of each load (2)")
+    parser.add_argument("--rounds", type=int, default=5, help="in which loads take turns (5)")
+    parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
+    args = parser.parse_args()
+    for figure in args.figures:
+        FIGURES[figure](args)
+
+
+if __name__ == "__main__":
+    main()

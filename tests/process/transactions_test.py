@@ -1,0 +1,224 @@
+"""Transactions over five shards and database 0 on three real nodes, while shards are split and
+merged and nodes are killed and paused: money is neither made nor lost in any audit, the history of
+lists is strictly serialisable, and what dead nodes have left is ended by the others."""
+
+import itertools
+import json
+import pathlib
+import random
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+from harness import Cluster, RedisError, binary, wait_until
+
+DATABASE = 17
+ACCOUNTS = [f"{letter}:account" for letter in "abcdefghijklmnopqrst"]
+TOTAL = 100 * len(ACCOUNTS)
+# The last one lies in database 0. Lists are changed for new ones, so that they stay short.
+LISTS = "bfjnr0"
+APPENDS_TO_A_LIST = 30
+
+
+def together(client, commands):
+    """The replies of EXEC."""
+    reply = client.pipeline([("MULTI",), *commands, ("EXEC",)])[-1]
+    if isinstance(reply, RedisError):
+        raise reply
+    return reply
+
+
+class Clients:
+    """Threads that do their act again and again, each through any node that answers."""
+
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.ending = threading.Event()
+        self.done = {}
+        self.faults = []
+        self.errors = {}
+        self.lines = []
+        self.lock = threading.Lock()
+        self.elements = itertools.count(1)
+        self.generation = 0
+        self.processes = itertools.count()
+        acts = [self.transfer] * 3 + [self.watched_transfer, self.audit] + [self.lists] * 3
+        self.threads = [threading.Thread(target=self.run, args=(act, seed), daemon=True)
+                        for seed, act in enumerate(acts)]
+        for thread in self.threads:
+            thread.start()
+
+    def run(self, act, seed):
+        rng = random.Random(seed)
+        self.done[seed] = 0
+        while not self.ending.is_set():
+            try:
+                with rng.choice(self.cluster.nodes).client(timeout=8) as client:
+                    client.call("SELECT", DATABASE)
+                    process = next(self.processes)
+                    for _ in range(50):
+                        act(client, rng, process)
+                        self.done[seed] += 1
+            except (RedisError, OSError) as error:
+                self.errors[seed] = repr(error)
+                if str(error).startswith(("ERR", "CROSSSLOT", "EXECABORT")):
+                    self.faults.append(repr(error))
+                self.ending.wait(0.02)
+            except Exception as error:
+                self.faults.append(repr(error))
+                return
+
+    @staticmethod
+    def transfer(client, rng, _):
+        giver, taker = rng.sample(ACCOUNTS, 2)
+        together(client, [("DECRBY", giver, 7), ("INCRBY", taker, 7)])
+
+    @staticmethod
+    def watched_transfer(client, rng, _):
+        giver, taker = rng.sample(ACCOUNTS, 2)
+        client.call("WATCH", giver, taker)
+        has, gets = (int(client.call("GET", account)) for account in (giver, taker))
+        together(client, [("MSET", giver, has - 3, taker, gets + 3)])
+
+    @staticmethod
+    def audit(client, *_):
+        balances = client.call("MGET", *ACCOUNTS)
+        assert sum(map(int, balances)) == TOTAL, balances
+
+    def lists(self, client, rng, process):
+        operations = []
+        for letter in rng.choices(LISTS, k=rng.randint(1, 4)):
+            key = f"{letter}:list:{self.generation}"
+            if rng.random() < 0.5:
+                operations.append(["r", key, None])
+            else:
+                operations.append(["append", key, next(self.elements)])
+                self.generation = operations[-1][2] // (APPENDS_TO_A_LIST * len(LISTS))
+        self.record(client, process, operations)
+
+    def record(self, client, process, operations):
+        commands = []
+        for kind, key, element in operations:
+            commands += [("SELECT", 0 if key.startswith("0") else DATABASE),
+                         ("LRANGE", key, 0, -1) if kind == "r" else ("RPUSH", key, element)]
+        self.note(process, "invoke", operations)
+        try:
+            replies = together(client, [*commands, ("SELECT", DATABASE)])[1::2]
+        except (RedisError, OSError) as error:
+            self.note(process, "info" if getattr(error, "unknown", True) else "fail", operations)
+            raise
+        self.note(process, "ok", [[kind, key, list(map(int, reply)) if kind == "r" else element]
+                                  for (kind, key, element), reply in zip(operations, replies)])
+
+    def note(self, process, kind, operations):
+        with self.lock:
+            self.lines.append({"process": process, "type": kind, "value": operations})
+
+    def go_on(self, what):
+        """Each of them has done something since."""
+        before = dict(self.done)
+        try:
+            wait_until(lambda: self.faults or all(self.done[seed] > count + 10
+                                                  for seed, count in before.items()), 60, what)
+        except AssertionError:
+            print(f"  done {before}, then {self.done}; last errors: {self.errors}", flush=True)
+            raise
+        assert not self.faults, self.faults[:3]
+
+    def end(self):
+        self.ending.set()
+        for thread in self.threads:
+            thread.join(60)
+        assert not self.faults, self.faults[:3]
+
+    def judge(self, client):
+        keys = {operation[1] for line in self.lines for operation in line["value"]}
+        self.record(client, next(self.processes), [["r", key, None] for key in sorted(keys)])
+        with tempfile.TemporaryDirectory() as folder:
+            path = pathlib.Path(folder) / "history.jsonl"
+            path.write_text("".join(json.dumps(line) + "\n" for line in self.lines))
+            done = subprocess.run([binary(), "check", "--level", "strict-serializable", path],
+                                  capture_output=True, text=True, timeout=100, check=False)
+        print(f"  {done.stdout.strip()}", flush=True)
+        assert done.returncode == 0, done.stderr
+
+
+def shards(node):
+    status, body = node.get("/admin/shards")
+    return json.loads(body)["shards"] if status == 200 else []
+
+
+def reshape(node, verb, *flags):
+    """Of the first shard."""
+    before = wait_until(lambda: shards(node), 30, "the list of shards")
+    done = subprocess.run([binary(), "shard", verb, str(before[0]["id"]), *flags, "--endpoint",
+                           f"127.0.0.1:{node.http}"], capture_output=True, text=True, timeout=30,
+                          check=False)
+    assert done.returncode == 0, done.stderr
+    wait_until(lambda: len(shards(node)) not in (0, len(before)), 30, f"the {verb}")
+
+
+def served(node, *words):
+    """The reply in a list, or nothing."""
+    try:
+        with node.client() as client:
+            client.call("SELECT", DATABASE)
+            return [client.call(*words)]
+    except (RedisError, OSError):
+        return None
+
+
+def disturb(cluster, clients):
+    first = cluster.nodes[0]
+    reshape(first, "split", "--at", "c")
+    clients.go_on("transactions after a split")
+    reshape(first, "merge")
+    clients.go_on("transactions after a merge")
+    for node in cluster.nodes[1:]:
+        node.kill()
+        began = time.monotonic()
+        wait_until(lambda: served(first, "MGET", *ACCOUNTS), 30, "all accounts are free again")
+        print(f"  {node.name} killed: all accounts read after {time.monotonic() - began:.2f} s")
+        clients.go_on("transactions without a node")
+        node.start()
+        clients.go_on("transactions with it again")
+    # It wakes with commits in its hands that the others have aborted meanwhile.
+    first.pause()
+    wait_until(lambda: served(cluster.nodes[1], "MGET", *ACCOUNTS), 30, "accounts in a pause")
+    first.resume()
+    clients.go_on("transactions after a pause")
+    for node in cluster.nodes:
+        node.kill()
+    cluster.start_all()
+    clients.go_on("transactions after all were killed")
+
+
+def main():
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        leader = cluster.wait_for_leader()
+        status, body = leader.post("/admin/keyspace/create", {
+            "name": "bank", "database": DATABASE, "partition": "range", "split_at": list("eimq"),
+            "split_ops": 0, "split_bytes": 0})
+        assert status == 200, body
+        opening = [word for account in ACCOUNTS for word in (account, 100)]
+        for node in cluster.nodes:
+            wait_until(lambda node=node: served(node, "MSET", *opening), 30, "the accounts")
+        clients = Clients(cluster)
+        clients.go_on("the first transactions")
+        disturb(cluster, clients)
+        clients.end()
+        with leader.client(timeout=30) as client:
+            client.call("SELECT", DATABASE)
+            clients.audit(client)
+            clients.judge(client)
+            assert client.call("FLUSHDB") == "OK"
+            assert client.call("DBSIZE") == 0
+        print(f"  {sum(clients.done.values())} transactions")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
