@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <limits>
 #include <memory>
 #include <string>
 #include <vector>
@@ -252,6 +253,16 @@ TEST_F(StepsTest, OnlyWhatIsOverdueAndNotStagedLapses) {
   EXPECT_THAT(get("k"), is_claimed());
   EXPECT_TRUE(unfinished().lapsed.empty());
   EXPECT_EQ(turn(three, "k"), "0");
+}
+
+TEST_F(StepsTest, AStageMayAskForALongerLeaseWithinABound) {
+  Operation slow = stage(one);
+  slow.number = std::numeric_limits<std::int64_t>::max();
+  shard->run({slow, on(OpCode::set, "k", "1")});
+  shard->advance_time(8999);
+  EXPECT_TRUE(unfinished().staged.empty());
+  shard->advance_time(1);
+  EXPECT_TRUE(unfinished().staged.contains(one.name));
 }
 
 TEST_F(StepsTest, WhatFollowsARefusedCommandIsRefusedThoughTheClaimIsGone) {

@@ -36,6 +36,20 @@ TEST(LoadSample, HalvesTheLoadAndNotTheKeys) {
   EXPECT_EQ(sample.middle(all(Partition::range)), "x4");
 }
 
+TEST(LoadSample, SeesTheKeyBehindWhatRoutersPutInFront) {
+  LoadSample sample;
+  for (const codec::OpCode first : {codec::OpCode::follows, codec::OpCode::stage}) {
+    codec::CommandBuilder builder;
+    builder.add({.code = first, .keyspace = model::kPartitionedFirst});
+    builder.add({.code = codec::OpCode::set, .keyspace = model::kPartitionedFirst, .key = "hot"});
+    const std::string command = builder.take();
+    for (int i = 0; i < 40 * 64; ++i) {
+      sample.note(command, Partition::range);
+    }
+  }
+  EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
+}
+
 TEST(LoadSample, OneHotKeyCannotBeCut) {
   LoadSample sample;
   ask(sample, "cold", Partition::range, 6);

@@ -1,5 +1,6 @@
 // Scripts: run once, on the state in which their entry is applied.
 #include "base/planted_bug.h"
+#include "codec/transaction.h"
 #include "replica/driver_world_test.h"
 #include "replica/script_runner_test.h"
 
@@ -83,6 +84,22 @@ TEST_F(Scripts, SeeWhatWasProposedBeforeThemAndEachOther) {
   EXPECT_THAT(answers(), ::testing::ElementsAre("ok", "41", "42", "ok", "8"));
   EXPECT_EQ(runner.begun, 3);
   EXPECT_EQ(value_of("n"), "42");
+}
+
+// A step cannot be tried: the script behind it has the next round.
+TEST_F(Scripts, SeeWhatATransactionHasCommittedBetweenThem) {
+  begin();
+  const model::KeyspaceId keyspace(1);
+  const std::string name = codec::encode_name({.id = std::string(codec::kTransactionIdBytes, 't'),
+                                               .anchor = {.keyspace = keyspace, .key = {}}});
+  script("add n 1");
+  submit(codec::with_first({.code = codec::OpCode::commit, .keyspace = keyspace, .key2 = name},
+                           set_command("n", "40")));
+  script("add n 1");
+  settle();
+  EXPECT_THAT(answers(), ::testing::ElementsAre("1", "ok", "41"));
+  EXPECT_EQ(runner.begun, 2);
+  EXPECT_EQ(value_of("n"), "41");
 }
 
 TEST_F(Scripts, ShareOneEntryAndDoNotWaitWhenNothingIsUnderWay) {

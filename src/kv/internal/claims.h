@@ -26,7 +26,7 @@ struct KeyClaim {
   std::string id;
   bool is_passing = false;
   std::int64_t since = 0;     // its rank in the queue: the lower, the older
-  std::int64_t heard_ms = 0;  // log time
+  std::int64_t heard_ms = 0;  // log time from which its lease counts
   // From here on: of one that is staged. It ends only by the decision.
   std::string name = {};      // codec::TransactionName
   std::uint64_t version = 0;  // of the entry that staged it

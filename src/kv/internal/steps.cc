@@ -20,6 +20,9 @@ using codec::OpCode;
 
 namespace {
 
+// That a stage may ask for: all of it is still shorter than the time in which it has to commit.
+constexpr std::int64_t kMoreLeaseMaxMs = 8000;
+
 bool has_one_key(const codec::Operation& operation) {
   return can_be_tried(operation) && !codec::has_second_key(operation.code) &&
          !codec::has_key_list(operation.code);
@@ -191,13 +194,14 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
     return {};
   }
   out.ok();
+  const auto more_lease_ms = std::clamp<std::int64_t>(command.front().number, 0, kMoreLeaseMaxMs);
   Staged staged;
   OSTRAKA_TRY(try_out(operations, staged, out));
   for (auto& [key, writes] : staged) {
     state_.claims.edit(key, [&](ClaimQueue& queue) {
       KeyClaim& own = queue.empty() ? queue.emplace_back() : queue.front();
       own = {.id = name->id,
-             .heard_ms = now_ms(),
+             .heard_ms = now_ms() + more_lease_ms,
              .name = std::string(encoded),
              .version = version.value(),
              .writes = writes.operation_count() == 0 ? std::string() : writes.take()};

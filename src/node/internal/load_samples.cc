@@ -2,6 +2,7 @@
 
 #include "codec/operation.h"
 #include "codec/position.h"
+#include "codec/transaction.h"
 
 #include <algorithm>
 #include <vector>
@@ -11,7 +12,12 @@ namespace ostraka::node {
 void LoadSample::take(base::ByteView command, model::Partition partition) {
   codec::CommandReader reader(command);
   codec::Operation operation;
-  if (!reader.next(operation).value_or(false) || operation.key.empty()) {
+  do {
+    if (!reader.next(operation).value_or(false)) {
+      return;
+    }
+  } while (codec::has_no_key(operation.code));
+  if (operation.key.empty() || operation.code == codec::OpCode::seal) {
     return;
   }
   std::string& place = positions_[taken_++ % kKept];

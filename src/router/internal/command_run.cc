@@ -68,7 +68,9 @@ void CommandRun::try_again() {
     end(std::unexpected(*reason));
     return;
   }
+  const std::int64_t more_lease_ms = attempt_ == nullptr ? 0 : attempt_->more_lease_ms;
   attempt_ = coordinator_.begin_attempt(deadline_);
+  attempt_->more_lease_ms = more_lease_ms;
   const base::Result<CommandRoute> route = context.finder.find(context.map(), command_.view());
   if (!route.has_value()) {
     on_tried(std::unexpected(route.error()));

@@ -25,7 +25,8 @@ struct Attempt {
   std::string id;
   base::Instant deadline;
   std::set<codec::KeyName> claimed = {};  // perhaps, and not released
-  bool is_abandoned = false;              // by its client: it need not commit
+  std::int64_t more_lease_ms = 0;  // grows when it was given up, and goes to the next attempt
+  bool is_abandoned = false;       // by its client: it need not commit
 };
 
 class Coordinator {

@@ -24,6 +24,17 @@ codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
           .key = model::is_partitioned(first.keyspace) ? std::string(first.key) : std::string()};
 }
 
+// Else a large transaction would be given up on every way through the logs.
+std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) {
+  constexpr std::size_t kBytesPerMs = 8 << 10;
+  constexpr std::size_t kOperationBytes = 200;
+  std::size_t bytes = 0;
+  for (const codec::Operation& operation : operations) {
+    bytes += kOperationBytes + operation.key.size() + operation.value.size();
+  }
+  return static_cast<std::int64_t>(bytes / kBytesPerMs);
+}
+
 class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
  public:
   TwoPhases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
@@ -81,6 +92,8 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   void stage(std::vector<std::size_t> part) {
     RoundRequest request{.first = codec::Operation{.code = codec::OpCode::stage,
                                                    .keyspace = operations_[part.front()].keyspace,
+                                                   .number = attempt_->more_lease_ms +
+                                                             lease_for_size_ms(operations_),
                                                    .key2 = encoded_name_},
                          .deadline = attempt_->deadline};
     for (const std::size_t i : part) {
@@ -180,6 +193,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
       return failure->integer == static_cast<std::int64_t>(kind);
     };
     if (is(codec::Failure::too_late)) {
+      attempt_->more_lease_ms += codec::kClaimLeaseMs;  // its shards may be that slow each time
       coordinator_.note_log_time(base::Reader(failure->bytes).i64());
     }
     if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
