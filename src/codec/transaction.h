@@ -26,6 +26,9 @@ inline constexpr std::size_t kTransactionIdBytes = 16;
 
 // follows: which keys the command has is not known.
 inline constexpr std::uint32_t kFollowsAnyKey = 1;
+// stage, commit: somebody was told what the writes answer. Should one fail, for want of room in the
+// entry, all of it fails with too_long.
+inline constexpr std::uint32_t kAsViewed = 1;
 // claim: for one plain command. Such claims are held together, and let plain commands pass.
 inline constexpr std::uint32_t kClaimPassing = 1;
 // release; without either the claim goes, and what was staged with it.

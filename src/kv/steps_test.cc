@@ -146,6 +146,36 @@ TEST_F(StepsTest, AKeyThatWasOnlyReadIsReadByAllAndWrittenByNobody) {
   EXPECT_THAT(shard->run(on(OpCode::set, "k", "1")), is_claimed());
 }
 
+// Else somebody could see it gone, and then what the transaction writes as it was before.
+TEST_F(StepsTest, AKeyThatWasOnlyReadIsNotSeenToExpire) {
+  shard->run(expiring("lease", "mine", 100));
+  shard->run({stage(one), on(OpCode::get, "lease")});
+  shard->advance_time(200);
+  EXPECT_THAT(get("lease"), is_claimed());
+  shard->run(release(one, "lease"));
+  EXPECT_EQ(get("lease"), "nil");
+}
+
+TEST_F(StepsTest, WhatWritesWillMakeCountsAgainstTheBoundOfClaims) {
+  shard->run({stage(one), on(OpCode::set_range, "k", "x", 130 << 20)});
+  restart_from_engine();
+  EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "j", "1")}), "!too_many_claims");
+  shard->run(release(one, "k", 0));
+  EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "j", "1")}), "ok ok");
+}
+
+// Its client has been told that each of them succeeds.
+TEST_F(StepsTest, WritesThatWereViewedAreDoneAllOrNotAtAll) {
+  shard->run(on(OpCode::set, "text", "x"));
+  for (Operation step : {stage(one), named(OpCode::commit, one, elsewhere)}) {
+    step.flags = codec::kAsViewed;
+    EXPECT_EQ(shard->run({step, on(OpCode::set, "k", "1"), on(OpCode::increment, "text", {}, 1)}),
+              "!too_long");
+    EXPECT_EQ(get("k"), "nil");
+    EXPECT_FALSE(unfinished().is_anything_left);
+  }
+}
+
 TEST_F(StepsTest, AGuardThatFailsStagesNothing) {
   shard->run(on(OpCode::set, "k", "1"));
   EXPECT_EQ(shard->run({stage(one), on(OpCode::set, "j", "1"), on(OpCode::check_version, "k")}),

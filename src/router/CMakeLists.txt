@@ -82,7 +82,7 @@ ostraka_module(
   TESTS cluster_router_test.cc cluster_world_test.h frame_size_test.cc frames_test.cc
         moving_world_test.cc moving_world_test.h order_test.cc overload_test.cc
         resend_test.cc router_test.cc router_world_test.h scatter_test.cc
-        shard_map_test.cc waiting_room_test.cc waiting_test.cc
+        shard_map_test.cc turned_away_test.cc waiting_room_test.cc waiting_test.cc
         waiting_world_test.h
   TEST_DEPS engine_memory sim_ports
   FUZZ frames_fuzz.cc)

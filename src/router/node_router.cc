@@ -202,19 +202,18 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
   --load.calls;
   if (call.read_only && !call.in_log) {
     --session.reads;
-    if (!session.waiting.empty() && results.has_value() &&
-        codec::is_sole_failure(*results, codec::Failure::claimed)) [[unlikely]] {
-      session.turns_away = true;
-      start_later(session);
-    }
   } else if (session.writes-- > options.queue_calls_of_session) {
     --uncounted_writes_;
   }
   if (call.in_log) [[unlikely]] {
     reads_in_log_.end(call, results.has_value() ? results->size() : 0);
   }
-  if (!session.waiting.empty() && session.may_start(*session.waiting.front())) {
-    start_later(session);
+  if (!session.waiting.empty()) {
+    session.turns_away |=
+        results.has_value() && codec::is_sole_failure(*results, codec::Failure::claimed);
+    if (session.turns_away || session.may_start(*session.waiting.front())) {
+      start_later(session);
+    }
   }
   call.complete(results);
 }

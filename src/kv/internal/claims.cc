@@ -18,7 +18,8 @@ constexpr std::size_t kClaimBytes = 160;
 std::size_t claimed_bytes(const ClaimQueue& queue) {
   std::size_t bytes = 0;
   for (const KeyClaim& claim : queue) {
-    bytes += kClaimBytes + claim.name.size() + claim.writes.size();
+    bytes += kClaimBytes + claim.name.size() +
+             std::max<std::size_t>(claim.writes.size(), claim.made_bytes);
   }
   return bytes;
 }
@@ -45,6 +46,7 @@ std::string encode_claimed(const ClaimQueue& queue) {
     writer.bytes(claim.name);
     writer.varint(claim.version);
     writer.bytes(claim.writes);
+    writer.varint(claim.made_bytes);
   }
   return out;
 }
@@ -71,6 +73,7 @@ ClaimQueue read_queue(base::Reader& in) {
     claim.name = in.bytes();
     claim.version = in.varint();
     claim.writes = in.bytes();
+    claim.made_bytes = in.varint();
   } while (in.remaining() > 0);
   return queue;
 }

@@ -28,9 +28,10 @@ struct KeyClaim {
   std::int64_t since = 0;     // its rank in the queue: the lower, the older
   std::int64_t heard_ms = 0;  // log time from which its lease counts
   // From here on: of one that is staged. It ends only by the decision.
-  std::string name = {};      // codec::TransactionName
-  std::uint64_t version = 0;  // of the entry that staged it
-  std::string writes = {};    // a command; empty when the key was only read
+  std::string name = {};         // codec::TransactionName
+  std::uint64_t version = 0;     // of the entry that staged it
+  std::string writes = {};       // a command; empty when the key was only read
+  std::uint64_t made_bytes = 0;  // of the value that they leave, which may be far more
 
   [[nodiscard]] bool is_staged() const { return !name.empty(); }
 };

@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "codec/transaction.h"
+#include "kv/internal/lifetime.h"
 
 #include <algorithm>
 
@@ -222,6 +223,12 @@ base::Result<std::uint64_t> Operations::version_of(const Operation& operation, b
   const bool changes_with_time =
       live.type == static_cast<std::uint8_t>(codec::DataType::hash) && has_attributes(live.value);
   return changes_with_time ? collections_.version_of_hash(operation, written) : written;
+}
+
+base::Result<bool> Operations::may_expire(model::KeyspaceId keyspace, base::ByteView key) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(keyspace, key, live));
+  return present && lifetime_of(live).due_ms != 0;
 }
 
 // A key that has expired has its version until it is removed.

@@ -96,6 +96,8 @@ class Operations {
                                                codec::ResultWriter& out);
   [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
                                          model::LogIndex index, codec::ResultWriter& out);
+  // Whether the key, or a field of it, has a deadline.
+  [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key);
   // What key_stamp says of the operation's key.
   [[nodiscard]] base::Result<std::int64_t> stamp_of(const codec::Operation& operation);
   // One read (codec::is_read) of what the shard holds.

@@ -55,6 +55,8 @@ class Pending {
   void begin_entry();
   // Bytes of the values that the entry has changed so far; a function of state and entry only.
   [[nodiscard]] std::size_t entry_bytes() const { return entry_bytes_; }
+  // What was counted before begin_entry() counts again: a part of an entry has had room of its own.
+  void add_entry_bytes(std::size_t bytes) { entry_bytes_ += bytes; }
   // Memory in use.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t size() const { return size_; }

@@ -66,7 +66,9 @@ bool is_well_formed(Steps::Command command, bool is_piece) {
     case OpCode::stage:
       return is_piece && std::ranges::all_of(command.subspan(1), has_one_key);
     case OpCode::commit:
-      return std::ranges::all_of(command.subspan(1), is_piece ? can_be_tried : can_be_committed);
+      return std::ranges::all_of(
+          command.subspan(1),
+          is_piece || (first.flags & codec::kAsViewed) != 0 ? can_be_tried : can_be_committed);
     default:
       return false;
   }
@@ -89,7 +91,7 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
     out.failure(Failure::wrong_shard);
     return {};
   }
-  if (!is_well_formed(command, state_.options.learns_bounds)) {
+  if (!is_well_formed(command, state_.extent.bounds().has_value())) {
     out.failure(Failure::bad_arguments);
     return {};
   }
@@ -193,18 +195,31 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   if (!admitted) {
     return {};
   }
+  OSTRAKA_ASSIGN(Tried tried, try_out(operations));
+  if (tried.has_failed_write && (command.front().flags & codec::kAsViewed) != 0) {
+    out.failure(Failure::too_long);
+    return {};
+  }
   out.ok();
+  out.raw(tried.results);
   const auto more_lease_ms = std::clamp<std::int64_t>(command.front().number, 0, kMoreLeaseMaxMs);
-  Staged staged;
-  OSTRAKA_TRY(try_out(operations, staged, out));
-  for (auto& [key, writes] : staged) {
+  const model::KeyspaceId keyspace = state_.extent.bounds()->keyspace;
+  for (auto& [key, staged] : tried.keys) {
+    codec::CommandBuilder& writes = staged.writes;
+    // Its expiry would be a write that the transaction has not seen: reads have to wait, too.
+    OSTRAKA_ASSIGN(const bool expires,
+                   writes.operation_count() == 0 ? operations_.may_expire(keyspace, key) : false);
+    if (expires) {
+      writes.add({.code = OpCode::at_time, .keyspace = keyspace, .key = key});
+    }
     state_.claims.edit(key, [&](ClaimQueue& queue) {
       KeyClaim& own = queue.empty() ? queue.emplace_back() : queue.front();
       own = {.id = name->id,
              .heard_ms = now_ms() + more_lease_ms,
              .name = std::string(encoded),
              .version = version.value(),
-             .writes = writes.operation_count() == 0 ? std::string() : writes.take()};
+             .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
+             .made_bytes = staged.made_bytes};
     });
     note_changed(key);  // who waits for an element has to meet the claim, should it stay
   }
@@ -213,7 +228,9 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
 
 // Answers as the operations will when they are done: nobody else changes the keys until then, and
 // each keeps the time at which it was tried.
-base::Status Steps::try_out(Command operations, Staged& staged, Writer& out) {
+base::Result<Steps::Tried> Steps::try_out(Command operations) {
+  Tried tried;
+  Writer out(tried.results);
   const base::WallTime present = state_.applied.log_time;
   base::WallTime time = present;
   std::optional<Overlay> overlay;
@@ -230,9 +247,12 @@ base::Status Steps::try_out(Command operations, Staged& staged, Writer& out) {
       out.ok();
       continue;
     }
+    std::size_t more_bytes = 0;  // modulo: a value may shrink
     if (overlay.has_value()) {
       const Overlay::Turn turn(*overlay, time);
+      const std::size_t before = state_.pending.entry_bytes();
       OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kTriedVersion, one));
+      more_bytes = state_.pending.entry_bytes() - before;
     } else {
       one.ok();
     }
@@ -240,10 +260,14 @@ base::Status Steps::try_out(Command operations, Staged& staged, Writer& out) {
     if (codec::has_no_key(operation.code)) {
       continue;
     }
-    codec::CommandBuilder& writes = staged[operation.key];
-    // What has failed is not kept: for want of room in this entry, it might succeed in another.
-    if (codec::is_read(operation.code) || codec::is_guard(operation.code) ||
-        codec::sole_failure(result).has_value()) {
+    auto& [writes, made_bytes] = tried.keys[operation.key];
+    made_bytes += more_bytes;
+    if (codec::is_read(operation.code) || codec::is_guard(operation.code)) {
+      continue;
+    }
+    // Not kept: what has failed for want of room in this entry might succeed in another.
+    if (codec::sole_failure(result).has_value()) {
+      tried.has_failed_write = true;
       continue;
     }
     if (!codec::is_blind(operation)) {
@@ -254,12 +278,14 @@ base::Status Steps::try_out(Command operations, Staged& staged, Writer& out) {
     }
     writes.add(operation);
   }
-  return {};
+  return tried;
 }
 
 base::Status Steps::perform_timed(Command operations, model::LogIndex version, Writer& out) {
   const base::WallTime present = state_.applied.log_time;
-  state_.pending.begin_entry();  // as much room as when they were tried
+  // They have as much room as when they were tried. What all claims may make is bounded.
+  const std::size_t made_before = state_.pending.entry_bytes();
+  state_.pending.begin_entry();
   base::Status status;
   while (!operations.empty() && status.has_value()) {
     const Operation& first = operations.front();
@@ -276,6 +302,7 @@ base::Status Steps::perform_timed(Command operations, model::LogIndex version, W
     operations = operations.subspan(count);
   }
   state_.applied.log_time = present;
+  state_.pending.add_entry_bytes(made_before);
   return status;
 }
 
@@ -299,6 +326,17 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
   OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
   if (!admitted) {
     return {};
+  }
+  if (state_.pending.entry_bytes() > kEntryBytesMax / 2) {
+    out.failure(Failure::too_many_claims);  // for this entry
+    return {};
+  }
+  if ((step.flags & codec::kAsViewed) != 0) {
+    OSTRAKA_ASSIGN(const Tried tried, try_out(operations));
+    if (tried.has_failed_write) {
+      out.failure(Failure::too_long);
+      return {};
+    }
   }
   out.ok();
   OSTRAKA_TRY(perform_timed(operations, version, out));

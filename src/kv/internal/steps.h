@@ -61,7 +61,15 @@ class Steps {
   [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const;
 
  private:
-  using Staged = std::map<base::ByteView, codec::CommandBuilder>;  // by key
+  struct Tried {
+    struct Key {
+      codec::CommandBuilder writes;
+      std::size_t made_bytes = 0;
+    };
+    std::map<base::ByteView, Key> keys;
+    std::string results;
+    bool has_failed_write = false;
+  };
 
   [[nodiscard]] static bool is_special(codec::OpCode code) {
     return code == codec::OpCode::follows ||
@@ -83,7 +91,7 @@ class Steps {
   // steps.cc
   void claim(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status stage(Command command, model::LogIndex version, Writer& out);
-  [[nodiscard]] base::Status try_out(Command operations, Staged& staged, Writer& out);
+  [[nodiscard]] base::Result<Tried> try_out(Command operations);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status release(const Operation& operation, model::LogIndex version);
   [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);

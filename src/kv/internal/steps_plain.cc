@@ -128,7 +128,7 @@ base::Status Steps::execute_plain(Command command, model::LogIndex version, Writ
   for (const Operation& operation : command) {
     if (const auto key = key_in_the_way(operation, Reading().horizon); key.has_value()) {
       note_refusal(command, state_.claims.refusals.add());
-      codec::write_refusal(refusal_for(*key), out);
+      codec::write_refusal(refusal_for(key), out);
       return {};
     }
   }
@@ -149,7 +149,7 @@ base::Status Steps::read(const Operation& operation, Reading& reading, Writer& o
   }
   if (const auto key = key_in_the_way(operation, reading.horizon);
       key.has_value() && reading.heeds_claims) {
-    reading.refusal = refusal_for(*key);
+    reading.refusal = refusal_for(key);
     return {};
   }
   if (operation.code == OpCode::key_stamp) {

@@ -26,6 +26,7 @@ struct Attempt {
   base::Instant deadline;
   std::set<codec::KeyName> claimed = {};  // perhaps, and not released
   std::int64_t more_lease_ms = 0;  // grows when it was given up, and goes to the next attempt
+  bool has_viewed = false;         // somebody was told what its writes answer
   bool is_abandoned = false;       // by its client: it need not commit
 };
 

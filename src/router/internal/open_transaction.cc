@@ -37,6 +37,10 @@ class OpenTransaction final : public Transaction {
   };
 
   void add(Queued queued) {
+    if (workspace_->coordinator().context.stopped()) {
+      queued.call->complete(base::fail(base::ErrorCode::shutting_down));
+      return;
+    }
     queue_.push_back(queued);
     if (queue_.size() == 1) {
       start_first();

@@ -222,7 +222,10 @@ void ShardedSession::mark_overtaken(const RoutedCall& done, base::ByteView comma
     return;
   }
   for (RoutedCall* call = done.earlier; call != nullptr; call = call->earlier) {
-    if (!call->holds_up() || (call->keys & done.keys) == 0) {
+    // Where nothing has moved, two shards have no key in common that a command names.
+    const bool is_elsewhere =
+        call->was_turned_away && call->map_number == done.map_number && call->shard != done.shard;
+    if (!call->holds_up() || (call->keys & done.keys) == 0 || is_elsewhere) {
       continue;
     }
     const std::string rest =

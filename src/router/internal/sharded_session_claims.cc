@@ -95,7 +95,7 @@ void ShardedSession::note_refusal(ShardCall& part, const codec::Refusal& refusal
 // Of a read: it is done again behind what it should have seen.
 bool ShardedSession::has_passed_another(const RoutedCall& routed) const {
   for (const RoutedCall* call = routed.earlier; call != nullptr; call = call->earlier) {
-    if (call->was_turned_away && (call->keys & routed.keys) != 0) {
+    if (call->was_turned_away && call->shard == routed.shard && (call->keys & routed.keys) != 0) {
       return true;
     }
   }

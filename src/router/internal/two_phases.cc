@@ -82,9 +82,12 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
  private:
+  [[nodiscard]] std::uint32_t flags() const { return attempt_->has_viewed ? codec::kAsViewed : 0; }
+
   [[nodiscard]] codec::Operation commit_step() const {
     return {.code = codec::OpCode::commit,
             .keyspace = name_.anchor.keyspace,
+            .flags = flags(),
             .key = name_.anchor.key,
             .key2 = encoded_name_};
   }
@@ -92,6 +95,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   void stage(std::vector<std::size_t> part) {
     RoundRequest request{.first = codec::Operation{.code = codec::OpCode::stage,
                                                    .keyspace = operations_[part.front()].keyspace,
+                                                   .flags = flags(),
                                                    .number = attempt_->more_lease_ms +
                                                              lease_for_size_ms(operations_),
                                                    .key2 = encoded_name_},
@@ -198,6 +202,8 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     }
     if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
       abort(base::fail(base::ErrorCode::conflict));
+    } else if (is(codec::Failure::too_long)) {
+      abort(base::fail(base::ErrorCode::too_large, "the values that it makes in one shard"));
     } else if (is(codec::Failure::too_many_claims)) {
       abort(base::fail(base::ErrorCode::busy, "too much is staged in a shard"));
     } else {

@@ -87,6 +87,7 @@ void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) 
       operations.push_back({.code = OpCode::at_time, .keyspace = name.keyspace, .key = name.key});
     }
   }
+  attempt_->has_viewed = has_written_;
   commit_in_two_phases(
       coordinator_, attempt_, std::move(operations),
       [self = shared_from_this(),
