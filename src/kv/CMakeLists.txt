@@ -50,6 +50,9 @@ ostraka_module(
     internal/unwritten_replies.cc
     internal/trial_layer.cc
     internal/value_dump.cc
+    internal/value_of.cc
+    internal/put_value.cc
+    internal/whole_value.cc
     internal/lifetime.cc
     internal/list.cc
     internal/list_operations.cc
@@ -130,6 +133,8 @@ ostraka_module(
     internal/stream_operations.h
     internal/trial_layer.h
     internal/value_dump.h
+    internal/value_operations.h
+    internal/whole_value.h
   DEPS base model port protocol/core codec rdb versioned
   TESTS
     allocation_test.cc
@@ -163,6 +168,7 @@ ostraka_module(
     state_machine_test.cc
     test_world.h
     trial_test.cc
+    whole_value_test.cc
     world_test.cc
   TEST_DEPS engine_memory sim_ports
   FUZZ state_fuzz.cc

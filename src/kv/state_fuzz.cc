@@ -3,6 +3,7 @@
 // same state.
 #include "base/assert.h"
 #include "base/one_of_test.h"
+#include "codec/result_value.h"
 #include "kv/test_world.h"
 #include "kv/unfinished.h"
 
@@ -143,10 +144,27 @@ void bounded(base::ByteView input) {
   use(child);
 }
 
+// A whole value: what is taken can be given, and taken again.
+void whole_value(base::ByteView input) {
+  using codec::OpCode;
+  using kv::testing::op;
+  kv::testing::World world;
+  kv::testing::Replica replica(world, kShard);
+  const bool is_taken = replica.run(op(OpCode::put_value, "a", input)) == "ok";
+  std::string results;
+  codec::ResultValue given;
+  const base::Status read =
+      replica.machine().read(kv::testing::command({op(OpCode::value_of, "a")}), results);
+  OSTRAKA_ASSERT(read.has_value() && codec::ResultReader(results).take(given), "it is sound");
+  OSTRAKA_ASSERT(is_taken || given.kind == codec::ValueKind::nil, "a failure has no effect");
+  OSTRAKA_ASSERT(replica.run(op(OpCode::put_value, "b", given.bytes)) == "ok", "it is a value");
+  use(replica.machine());
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  return base::testing::run_one_of(data, size, {engine, entries, commands, bounded});
+  return base::testing::run_one_of(data, size, {engine, entries, commands, bounded, whole_value});
 }

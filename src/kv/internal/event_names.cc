@@ -141,14 +141,38 @@ EventName by_flags(const Operation& operation) {
   }
 }
 
+EventName by_code(const Operation& operation) {
+  const Row* const row = std::ranges::find(kRows, operation.code, &Row::code);
+  return row != std::end(kRows) ? row->event : by_flags(operation);
+}
+
+// Without a value it is the side of the source.
+EventName of_put_value(const Operation& put) {
+  const OpCode whole = code_of_whole(put);
+  const bool is_source = put.value.empty();
+  if (whole == OpCode::rename) {
+    return {EventKind::generic, is_source ? "rename_from" : "rename_to", is_source};
+  }
+  if (whole == OpCode::copy && has_flag(put, codec::kCopyMove)) {
+    return {EventKind::generic, is_source ? "move_from" : "move_to", is_source};
+  }
+  return whole == OpCode::copy ? EventName{EventKind::generic, "copy_to"}
+                               : by_code({.code = whole, .flags = put.flags});
+}
+
 }  // namespace
+
+OpCode code_of_whole(const Operation& operation) {
+  return operation.code == OpCode::put_value
+             ? static_cast<OpCode>(static_cast<std::uint8_t>(operation.number))
+             : operation.code;
+}
 
 EventName event_name(const Operation& operation) {
   if (const Reason reason = codec::reason_of(operation); reason != Reason::itself) {
     return by_reason(reason);
   }
-  const Row* const row = std::ranges::find(kRows, operation.code, &Row::code);
-  return row != std::end(kRows) ? row->event : by_flags(operation);
+  return operation.code == OpCode::put_value ? of_put_value(operation) : by_code(operation);
 }
 
 }  // namespace ostraka::kv

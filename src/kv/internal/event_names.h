@@ -19,5 +19,7 @@ struct EventName {
 
 // Of the key that an operation changes; not of those that move something from one key to another.
 [[nodiscard]] EventName event_name(const codec::Operation& operation);
+// Of a put_value: the operation with several keys that it is a part of. Else its own.
+[[nodiscard]] codec::OpCode code_of_whole(const codec::Operation& operation);
 
 }  // namespace ostraka::kv

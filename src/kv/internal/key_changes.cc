@@ -21,7 +21,10 @@ constexpr std::string_view kExpired = "expired";
 constexpr std::string_view kCreated = "new";
 
 // What is there is replaced as if it had been removed first.
-bool makes_anew(OpCode code) { return code == OpCode::rename || code == OpCode::copy; }
+bool makes_anew(const Operation& operation) {
+  const OpCode code = code_of_whole(operation);
+  return code == OpCode::rename || code == OpCode::copy;
+}
 
 }  // namespace
 
@@ -124,7 +127,7 @@ void KeyChanges::name_events(const Operation& operation) {
     const codec::Reason reason = codec::reason_of(operation);
     const bool replaces =
         has_cleared_ && reason != codec::Reason::itself && reason != codec::Reason::restore;
-    const bool is_new = (touched.before != Before::live && !replaces) || makes_anew(operation.code);
+    const bool is_new = (touched.before != Before::live && !replaces) || makes_anew(operation);
     if (touched.is_there && is_new) {
       add_event(keyspace, key_of(touched), EventKind::created, kCreated);
     }
@@ -203,7 +206,9 @@ void KeyChanges::name_one(const Operation& operation, const Touched& touched) {
   if (sets && operation.deadline_ms != 0) {
     add_event(keyspace, key, EventKind::generic, "expire");
   }
-  if (touched.is_there || codec::reason_of(operation) == codec::Reason::part_of_another) {
+  const bool has_moved_away = makes_anew(operation) && operation.value.empty();
+  if (touched.is_there || has_moved_away ||
+      codec::reason_of(operation) == codec::Reason::part_of_another) {
     return;
   }
   if (sets) {  // for a time that has passed

@@ -5,6 +5,7 @@
 #include "codec/collection.h"
 #include "codec/transaction.h"
 #include "kv/internal/lifetime.h"
+#include "kv/internal/value_operations.h"
 
 #include <algorithm>
 
@@ -179,10 +180,15 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
     return script_done(operation, out);
   }
   // The leader's replica runs the one, and the others have their places in a command (steps.h).
-  if (operation.code == OpCode::run_script || codec::is_step(operation.code) ||
-      operation.code == OpCode::value_of || operation.code == OpCode::put_value) {
+  if (operation.code == OpCode::run_script || codec::is_step(operation.code)) {
     out.failure(Failure::bad_arguments);
     return {};
+  }
+  if (operation.code == OpCode::value_of) {
+    return tell_value(keys_, operation, out);
+  }
+  if (operation.code == OpCode::put_value) {
+    return put_value(keys_, operation, index_, out);
   }
   if (operation.code == OpCode::note) {
     out.bytes(operation.value);

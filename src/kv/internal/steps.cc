@@ -25,7 +25,7 @@ constexpr std::int64_t kMoreLeaseMaxMs = 8000;
 
 bool has_one_key(const codec::Operation& operation) {
   return can_be_tried(operation) && !codec::has_second_key(operation.code) &&
-         !codec::has_key_list(operation.code);
+         (!codec::has_key_list(operation.code) || operation.value.empty());
 }
 
 bool can_be_committed(const codec::Operation& operation) {
