@@ -3,6 +3,11 @@ ostraka_module(
   LAYER 4a
   SOURCES
     cluster_router.cc
+    internal/apart.cc
+    internal/apart_elements.cc
+    internal/apart_run.cc
+    internal/apart_streams.cc
+    internal/apart_values.cc
     internal/claiming.cc
     internal/cluster_session.cc
     internal/command_route.cc
@@ -46,6 +51,8 @@ ostraka_module(
     waiter.h
     waiting_room.h
   INTERNAL_HEADERS
+    internal/apart.h
+    internal/apart_run.h
     internal/claiming.h
     internal/client_session.h
     internal/cluster_session.h

@@ -25,7 +25,7 @@ inline constexpr codec::DataType kWaitsForClaim = codec::DataType::string;
 struct Wish {
   model::KeyspaceId keyspace;
   codec::DataType type = codec::DataType::list;
-  std::vector<std::string> keys;  // of one shard
+  std::vector<std::string> keys;
   // Of streams, whose entries stay for others: from where on they are read, a mark for each key
   // (codec/stream.h).
   std::vector<std::string> marks = {};
@@ -55,6 +55,8 @@ class Waiter {
     bool waits = false;  // it is not its turn
     // Why it is its turn: the key had another type when it came, and not elements.
     bool met_other_type = false;
+    // Its keys are in several shards: one in front of that of its turn may have elements, too.
+    bool is_in_parts = false;
   } link;
 };
 

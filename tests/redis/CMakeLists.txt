@@ -18,6 +18,10 @@ if(TARGET ostraka)
            COMMAND ${Python3_EXECUTABLE} tests/redis/event_differential.py
                    --server $<TARGET_FILE:ostraka> --count 60
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME redis.shard_differential
+           COMMAND ${Python3_EXECUTABLE} tests/redis/shard_differential.py
+                   --server $<TARGET_FILE:ostraka>
+           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   add_test(NAME redis.script_differential
            COMMAND ${Python3_EXECUTABLE} tests/redis/script_differential.py
                    --server $<TARGET_FILE:ostraka>
@@ -40,7 +44,7 @@ if(TARGET ostraka)
            WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(redis.differential redis.stream_differential redis.event_differential
                        redis.script_differential redis.field_differential redis.waiting redis.dumps
-                       redis.command_table redis.channels
+                       redis.command_table redis.channels redis.shard_differential
                        PROPERTIES LABELS net SKIP_RETURN_CODE 77 TIMEOUT 300)
 endif()
 if(TARGET ostraka AND NOT OSTRAKA_SANITIZE)

@@ -239,6 +239,7 @@ class Started:
     """A server of this test: its process, its folder, and where it listens."""
 
     def __init__(self, command, folder, endpoint):
+        self.command = command
         self.folder = folder
         self.endpoint = endpoint
         self.process = subprocess.Popen(command, cwd=folder, stdout=subprocess.DEVNULL,
@@ -280,13 +281,13 @@ def start_redis(*flags, program=None):
     return Started(command, folder, endpoint)
 
 
-def start_reference():
+def start_reference(*flags):
     """The Redis whose replies are compared byte for byte; nothing, and it says why, without one."""
     program = shutil.which("redis-server")
     found = program and subprocess.run([program, "--version"], stdout=subprocess.PIPE,
                                        universal_newlines=True).stdout
     if found and "v=7.0." in found:
-        return start_redis()
+        return start_redis(*flags)
     print("skipped: replies are those of Redis 7.0, and here is %s" % (
         " ".join(found.split()[:3]) if found else "none"))
     return None

@@ -189,7 +189,7 @@ TEST_F(Commands, TwoDatabasesGetTheKeysOfEachOther) {
         {"SWAPDB x 3", "-ERR invalid first DB index\r\n"},
         {"SWAPDB 3 x", "-ERR invalid second DB index\r\n"},
         {"SWAPDB 3 -1", "-ERR DB index is out of range\r\n"},
-        {"SWAPDB 3 18", "-CROSSSLOT SWAPDB works among databases 0 to 15 only\r\n"}});
+        {"SWAPDB 3 18", "-ERR SWAPDB works among databases 0 to 15 only\r\n"}});
 }
 
 TEST_F(Commands, WhatAKeyTakes) {

@@ -1,7 +1,7 @@
 // A whole command in a workspace: its guards first, then its operations in order, as many at once
 // as have one key each.
-#include "codec/collection.h"
 #include "codec/result_value.h"
+#include "router/internal/apart.h"
 #include "router/internal/workspace.h"
 
 #include <algorithm>
@@ -12,8 +12,7 @@ namespace ostraka::router {
 namespace {
 
 bool goes_alone(const codec::Operation& operation) {
-  return codec::has_second_key(operation.code) || codec::has_key_list(operation.code) ||
-         operation.code == codec::OpCode::run_script;
+  return has_several_keys(operation) || operation.code == codec::OpCode::run_script;
 }
 
 class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspace> {
@@ -67,7 +66,11 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
         {first, end}, [self = shared_from_this()](const Answers& answers) { self->take(answers); });
   }
 
-  void perform_alone(const codec::Operation& /*operation*/, OnAnswer done) {
+  void perform_alone(const codec::Operation& operation, OnAnswer done) {
+    if (has_several_keys(operation)) {
+      perform_apart(workspace_, operation, std::move(done));
+      return;
+    }
     workspace_->coordinator().errands.soon([then = std::move(done)]() mutable {
       then(base::fail(base::ErrorCode::unsupported, "its keys are in different shards"));
     });

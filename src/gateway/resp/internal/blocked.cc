@@ -113,9 +113,11 @@ void BlockedCommand::wait() {
   all_.server_.router.wait(*this);
 }
 
+// Which of several shards calls first is chance, and the order of the keys must not be.
 void BlockedCommand::on_turn(std::size_t key) {
   const std::vector<base::ByteView> words(words_.begin(), words_.end());
-  take(words_for_key(id_, words, key));
+  const bool asks_all = link.is_in_parts && key > 0 && !reads_streams(id_) && !has_met_other_type_;
+  take(asks_all ? words : words_for_key(id_, words, key));
 }
 
 void BlockedCommand::take(Arguments words) {
@@ -158,6 +160,7 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
     all_.remove(*this);
     client.on_unblocked(error);
   } else if (found_nothing(*results)) {
+    has_met_other_type_ = has_met_other_type_ || !codec::begins_with_nil(*results);
     wait_again();
   } else {
     all_.server_.router.leave(*this);

@@ -116,7 +116,8 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   std::size_t held_bytes_ = 0;
   State state_ = State::idle;
   bool has_looked_ = false;
-  std::optional<Unblock> over_;  // it is not to wait any more
+  bool has_met_other_type_ = false;  // a key got one during the wait: it must not hide the others
+  std::optional<Unblock> over_;      // it is not to wait any more
   base::Instant ends_at_ = base::Instant::never();
   base::Instant began_;
   base::Instant retry_at_ = base::Instant::never();

@@ -2,6 +2,7 @@
 #include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/together.h"
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -97,7 +98,7 @@ bool encode_copy(const EncodeContext& context, Arguments words, Plan& plan) {
     return plan.fail(text::kSameObject);
   }
   const bool is_cut = destination.is_cut() || context.partition != model::Partition::whole;
-  if (destination.keyspace != context.keyspace && is_cut) {
+  if (destination.keyspace != context.keyspace && is_cut && !spans_shards(context.server)) {
     return plan.fail(text::kCopyApart);
   }
   plan.add({.code = OpCode::copy,
@@ -120,7 +121,8 @@ bool encode_move(const EncodeContext& context, Arguments words, Plan& plan) {
   if (choice->keyspace == context.keyspace) {
     return plan.fail(text::kSameObject);
   }
-  if (choice->is_cut() || context.partition != model::Partition::whole) {
+  const bool is_cut = choice->is_cut() || context.partition != model::Partition::whole;
+  if (is_cut && !spans_shards(context.server)) {
     return plan.fail("CROSSSLOT MOVE works among databases 0 to 15 only");
   }
   plan.add({.code = OpCode::copy,
@@ -148,7 +150,7 @@ bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
     return plan.fail(first ? second.error() : first.error());
   }
   if (first->is_cut() || second->is_cut()) {
-    return plan.fail("CROSSSLOT SWAPDB works among databases 0 to 15 only");
+    return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
   }
   plan.add(
       {.code = OpCode::swap_keyspaces, .keyspace = first->keyspace, .keyspace2 = second->keyspace});
@@ -281,6 +283,10 @@ bool encode_flush(const EncodeContext& context, Arguments words, Plan& plan) {
   } else {
     for (std::uint32_t database = 0; database < kDatabases; ++database) {
       plan.add({.code = OpCode::flush_keyspace, .keyspace = keyspace_of(database)});
+    }
+    // Other keyspaces may be other people's; who has chosen this one expects it to be empty.
+    if (context.partition != model::Partition::whole && spans_shards(context.server)) {
+      plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
     }
   }
   plan.render_as(Render::all_ok);

@@ -2,6 +2,7 @@
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/sorting.h"
+#include "gateway/resp/internal/together.h"
 
 #include <cstddef>
 #include <string>
@@ -11,8 +12,9 @@ namespace ostraka::gateway::resp {
 
 bool encode_sort(const EncodeContext& context, Arguments words, Plan& plan) {
   Sorting sorting;
-  const std::string error =
-      read_sorting(words, context.partition == model::Partition::whole, sorting);
+  const bool has_any_key =
+      context.partition == model::Partition::whole || spans_shards(context.server);
+  const std::string error = read_sorting(words, has_any_key, sorting);
   if (!error.empty()) {
     return plan.fail(error);
   }

@@ -5,6 +5,7 @@
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/job.h"
 #include "gateway/resp/internal/sorting.h"
+#include "gateway/resp/internal/together.h"
 
 #include <cstdint>
 #include <optional>
@@ -70,7 +71,8 @@ class SortJob final : public Job {
     keyspace_ = context.client.database.keyspace;
     texts_.assign(words.begin(), words.end());
     words_.assign(texts_.begin(), texts_.end());
-    const std::string error = read_sorting(words_, !context.client.database.is_cut(), sorting_);
+    const bool has_any_key = !context.client.database.is_cut() || spans_shards(context.server);
+    const std::string error = read_sorting(words_, has_any_key, sorting_);
     if (!error.empty()) {
       return fail(context, error);
     }

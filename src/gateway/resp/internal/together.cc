@@ -84,10 +84,13 @@ std::string refusal_of_transaction(const ServerContext& server, const ClientStat
     writes = writes || needs_keys_together(queued.id);
     const std::vector<base::ByteView> words = views_of(queued);
     const KeyPositions keys = key_positions(spec, words);
+    if (keys.first == 0 && has_keys(spec) && spans_shards(server)) {
+      continue;  // a script without keys, or a wrong count of them, which the command will tell
+    }
     if (keys.first == 0) {
-      const bool is_first_sixteen =
-          queued.id == CommandId::swapdb ||
-          (queued.id == CommandId::flushall && server.options.cluster == nullptr);
+      const bool is_first_sixteen = queued.id == CommandId::swapdb ||
+                                    (queued.id == CommandId::flushall &&
+                                     server.options.cluster == nullptr && !spans_shards(server));
       const ChosenDatabase all = is_first_sixteen ? ChosenDatabase() : database;
       if (all.is_cut()) {
         return refuse_by_name(spec);

@@ -1,0 +1,123 @@
+#!/usr/bin/env python3
+"""The comparisons with Redis in databases that are cut so finely that nearly every key has a shard
+of its own: replies of commands with several keys and of transactions, and events of keys.
+
+Usage: shard_differential.py --server PROGRAM [--seed N] [--count SEQUENCES] [--keep-going]
+Exit code: as of differential.py.
+"""
+
+import argparse
+import os
+import subprocess
+import sys
+from typing import Any
+
+import differential
+from covered import command_name
+from event_differential import EventPair
+from stream_differential import StreamPair, Streams
+from workload import Workload
+
+# Commands of the workloads name 16, and some of the first sixteen.
+SLOTS, RANGES = 16, 17
+CUTS = {SLOTS: ["--partition", "slots", "--shards", "16"],
+        RANGES: ["--partition", "range", "--split-at",
+                 "a,b,c,counted:2,counted:3,geo,geo:2,key:1,key:2,large,s,t"]}
+SEVERAL_KEYS = """
+    bitop blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin copy del exists
+    geosearchstore lcs lmove lmpop mget move mset msetnx pfcount pfmerge rename renamenx rpoplpush
+    sdiff sdiffstore sinter sintercard sinterstore smove sort sunion sunionstore zdiff zdiffstore
+    zinter zintercard zinterstore zmpop zrangestore zunion zunionstore""".split()
+# docs/redis.md, "Databases in shards"
+NOT_IN_TRANSACTIONS = (b"keys", b"dbsize", b"randomkey", b"flushdb", b"swapdb")
+
+
+class SeveralKeys(Workload):
+    def command(self) -> list[bytes]:
+        self.favoured = SEVERAL_KEYS + ["multi", "exec"] * 3 + ["pfadd"] * 2
+        words: list[bytes] = super().command()
+        return words
+
+
+class SeveralStreams(Streams):
+    def command(self) -> list[bytes]:
+        wanted = self.pick([b""] * 8 + [b"xread", b"xreadgroup", b"rename", b"copy"])
+        while True:
+            words: list[bytes] = super().command()
+            if wanted in (b"", words[0].lower()):
+                return words
+
+
+class EventsByKeyPair(EventPair):
+    """Shards tell their events side by side."""
+
+    def step(self, index: int, words: list[bytes]) -> tuple[Any, Any, str]:
+        told, expected, verdict = super().step(index, words)
+        if verdict != "different":
+            return told, expected, verdict
+        one, other = (sorted(events, key=lambda event: (event[0].split(b":")[0], event[1]))
+                      for events in (told, expected))
+        return told, expected, "equal" if one == other else "different"
+
+
+def in_database(pair_type: Any, database: int) -> Any:
+    class CutPair(differential.Pair):
+        def __init__(self, ours: str, redis: str) -> None:
+            super().__init__(ours, redis)
+            for number in CUTS:
+                assert self.ours[0].ask("SELECT", number).kind == "+"
+                assert self.ours[0].ask("FLUSHDB").kind == "+"
+            for connection in self.ours + self.redis:
+                connection.ask("SELECT", database)
+
+        def step(self, index: int, words: list[bytes]) -> Any:
+            name = command_name(words)
+            differs = (name == b"flushall" or (name == b"swapdb" and b"16" in words) or
+                       (name == b"config|get" and b"databases" in words) or
+                       (self.queued[index] is not None and name in NOT_IN_TRANSACTIONS))
+            return (None, None, "equal") if differs else super().step(index, words)
+
+    # What the other pairs prepare goes into that database.
+    return CutPair if pair_type is differential.Pair else type("Both", (pair_type, CutPair), {})
+
+
+def cut(program: str, node: differential.Started) -> None:
+    http = node.command[node.command.index("--http") + 1]
+    for database, flags in CUTS.items():
+        subprocess.run([os.path.abspath(program), "keyspace", "create", f"cut{database}", "--db",
+                        str(database), *flags, "--split-ops", "0", "--split-bytes", "0",
+                        "--endpoint", http], stdout=subprocess.DEVNULL, timeout=60, check=True)
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
+    parser.add_argument("--server", metavar="PROGRAM", required=True)
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--count", type=int, default=25, help="sequences of each comparison")
+    parser.add_argument("--keep-going", action="store_true", help="report every difference")
+    arguments = parser.parse_args(namespace=argparse.Namespace(length=60, covers=None))
+    redis = differential.start_reference("--databases", "18")
+    if redis is None:
+        return 77
+    started, found = [redis], 0
+    try:
+        ours = differential.start_ours(arguments.server)
+        started.append(ours)
+        cut(arguments.server, ours)
+        for workload, pair, database in ((SeveralKeys, differential.Pair, SLOTS),
+                                         (SeveralKeys, differential.Pair, RANGES),
+                                         (SeveralStreams, StreamPair, RANGES),
+                                         (SeveralKeys, EventsByKeyPair, RANGES)):
+            found += differential.differences(arguments, ours.endpoint, redis.endpoint, workload,
+                                              in_database(pair, database))
+            arguments.seed += 1000
+    finally:
+        for server in started:
+            server.stop()
+    missing = [name for name in SEVERAL_KEYS if not differential.COVERED.times[name.encode()]]
+    print(f"{found} differences; never compared on data: {' '.join(missing) or 'none'}")
+    return 1 if found or missing else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
