@@ -124,6 +124,13 @@ def flushall_spares_keyspaces_that_are_not_selected(client):
     assert str(client.pipeline([("SWAPDB", 0, SLOTS)])[0]).startswith("ERR SWAPDB")
 
 
+def a_client_that_is_not_told_of_its_own_writes_flushes(node):
+    with connect(node) as client, connect(node) as listener:
+        client.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"), "NOLOOP")
+        assert client.pipeline([("MSET", "a", 1, "z", 1), ("FLUSHDB",), ("DBSIZE",)]) == [
+            "OK", "OK", 0]
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
@@ -144,6 +151,7 @@ def main():
             a_split_parts_the_keys(nodes, client)
             values_change_their_database(client)
             flushall_spares_keyspaces_that_are_not_selected(client)
+        a_client_that_is_not_told_of_its_own_writes_flushes(nodes[0])
     return 0
 
 

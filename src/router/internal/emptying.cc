@@ -81,6 +81,9 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
   [[nodiscard]] std::set<codec::KeyName> open_positions() const {
     std::set<codec::KeyName> open;
     for (const codec::Operation& flush : flushes_) {
+      if (flush.code != codec::OpCode::flush_keyspace) {
+        continue;
+      }
       if (model::is_partitioned(flush.keyspace)) {
         open.insert({.keyspace = flush.keyspace, .key = {}});
       }
@@ -195,9 +198,11 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
 }  // namespace
 
 bool only_empties(const std::vector<codec::Operation>& operations) {
-  return std::ranges::all_of(operations, [](const codec::Operation& operation) {
-    return operation.code == codec::OpCode::flush_keyspace;
-  });
+  const bool is_signed = operations.size() > 1 && operations.back().code == codec::OpCode::touch;
+  return std::all_of(operations.begin(), operations.end() - (is_signed ? 1 : 0),
+                     [](const codec::Operation& operation) {
+                       return operation.code == codec::OpCode::flush_keyspace;
+                     });
 }
 
 void empty_keyspaces(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,

@@ -13,7 +13,7 @@
 
 namespace ostraka::router {
 
-// Whether the operations are flushes and nothing else.
+// Whether the operations are flushes and nothing else, but for a touch that says who writes.
 [[nodiscard]] bool only_empties(const std::vector<codec::Operation>& operations);
 
 // Errors: conflict and other definite ones; unknown_outcome.
