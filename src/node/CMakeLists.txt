@@ -142,15 +142,19 @@ ostraka_module(
     merge_test.cc
     node_test.cc
     node_world_test.h
+    open_transactions_test.cc
     peer_watch_test.cc
     placing_test.cc
     read_spread_test.cc
+    redis_client_test.h
+    redis_world_test.h
     shard_faults_test.cc
     shard_faults_test.h
     shard_metrics_test.cc
     shard_orders_test.cc
     shard_recovery_test.cc
     shard_report_test.cc
+    spread_scripts_test.cc
     start_room_test.cc
     survivor_test.cc
     version_raise_test.cc

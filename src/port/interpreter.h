@@ -28,6 +28,8 @@ class ScriptHost {
   // Carries a command out and appends its reply; an error begins with '-'. The words live during
   // the call only.
   virtual void call(std::span<const base::ByteView> words, ReplyForm form, std::string& reply) = 0;
+  // The last call has no reply yet. The script pauses, and makes it again when it goes on.
+  [[nodiscard]] virtual bool is_waiting() const { return false; }
   [[nodiscard]] virtual bool knows(std::span<const base::ByteView> words) = 0;
   // Of a command that it knows: whether the user of the script has the rights for it.
   [[nodiscard]] virtual bool may_call(std::span<const base::ByteView> words) = 0;

@@ -31,6 +31,12 @@ class ScriptState {
   [[nodiscard]] virtual base::WallTime log_time() const = 0;
   // Whether execute() has been given a write that was not refused: then it has to run to its end.
   [[nodiscard]] virtual bool has_written() const = 0;
+
+  // It is not one shard but all of them, as a transaction sees them: only keys that are named.
+  [[nodiscard]] virtual bool is_over_shards() const { return false; }
+  // There a command takes time: execute() has appended nothing, and the run has to pause. It is
+  // advanced when the results have come, and gets them by giving the same command again.
+  [[nodiscard]] virtual bool is_waiting() const { return false; }
 };
 
 // A script that has begun. Destroyed before its end, it is gone with all that it did.

@@ -32,6 +32,7 @@ ostraka_module(
     internal/sharded_session_claims.cc
     internal/sharded_session_scatter.cc
     internal/sharded_waits.cc
+    internal/spread_scripts.cc
     internal/two_phases.cc
     internal/wait_frames.cc
     internal/wait_path.cc
@@ -79,6 +80,7 @@ ostraka_module(
     internal/sharded_session.h
     internal/sharded_waits.h
     internal/slot_ring.h
+    internal/spread_scripts.h
     internal/two_phases.h
     internal/wait_frames.h
     internal/wait_path.h

@@ -225,6 +225,8 @@ void ClusterRouter::on_disconnected(model::NodeId peer) {
   impl_->others.for_each([peer](NodeRouter& router) { router.on_disconnected(peer); });
 }
 
+bool ClusterRouter::kill_scripts() { return impl_->coordinator.scripts.kill(); }
+
 void ClusterRouter::stop() {
   impl_->home.stop();
   impl_->context.stop();

@@ -82,6 +82,8 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   void on_connected(model::NodeId peer);
   void on_disconnected(model::NodeId peer);
 
+  // Ends the scripts over shards that run here and take long. False: there are none.
+  bool kill_scripts();
   void stop();
   // Of all shards together.
   [[nodiscard]] RouterStatus status() const;

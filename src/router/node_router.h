@@ -14,6 +14,7 @@
 #include "model/ids.h"
 #include "peer/transport.h"
 #include "port/executor.h"
+#include "port/script.h"
 #include "replica/listener.h"
 #include "router/router.h"
 #include "router/shard.h"
@@ -57,6 +58,11 @@ struct RouterOptions {
   // Without any answer for so long, and a second for each 128 KiB of it, the suffix is sent again.
   // Shorter: a lost answer costs less time, and a slow link carries the same bytes twice.
   base::Duration resend_after = base::Duration::milliseconds(1000);
+  // For scripts over shards; outlives the router. Null: they are refused.
+  port::ScriptRunner* scripts = nullptr;
+  // Of one try of such a script, its waiting for shards included. Longer than a call may take: its
+  // client does not hear why it was ended.
+  base::Duration script_time_max = base::Duration::seconds(4);
 };
 
 struct RouterCounters {

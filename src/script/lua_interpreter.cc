@@ -8,9 +8,9 @@
 namespace ostraka::script {
 namespace {
 
-// Machines that are kept when no script needs them. There are more only while scripts of several
-// shards pause.
-constexpr std::size_t kIdleMax = 2;
+// Machines that are kept when no script needs them. There are several only when scripts have paused
+// at the same time, as those over shards do for each command; a new one has to compile them again.
+constexpr std::size_t kIdleMax = 8;
 
 class LuaInterpreter final : public port::Interpreter {
  public:

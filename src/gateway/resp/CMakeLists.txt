@@ -79,6 +79,8 @@ ostraka_module(
     internal/monitoring.cc
     internal/monitors.cc
     internal/noting.cc
+    internal/open_commands.cc
+    internal/open_transaction.cc
     internal/pause.cc
     internal/pausing.cc
     internal/pipeline.cc
@@ -154,6 +156,8 @@ ostraka_module(
     internal/local.h
     internal/logins.h
     internal/monitors.h
+    internal/open_commands.h
+    internal/open_transaction.h
     internal/pause.h
     internal/pipeline.h
     internal/plan.h

@@ -41,6 +41,9 @@ struct ConnectionLimits {
   // Queued by MULTI; beyond, the command is refused. Higher: more memory for one client, and larger
   // log entries, behind which other writes wait.
   std::size_t transaction_bytes_max = 64U << 20;
+  // From OSTRAKA.BEGIN on; then the transaction fails. Longer: a client that has forgotten one
+  // holds its writes in memory for so long.
+  base::Duration open_transaction_max = base::Duration::seconds(60);
   // Replies that the client has not taken. Requests are read on while what they will add fits;
   // beyond, or after `stall` in which the client neither sent nor took anything, the connection is
   // cut.

@@ -24,7 +24,7 @@ constexpr std::size_t kKnownRightsMax = 64;
 // What commands ask a router for, beside their results.
 class TimeOfState final : public router::Router {
  public:
-  explicit TimeOfState(std::function<const router::Router&()> node) : node_(std::move(node)) {}
+  explicit TimeOfState(std::function<router::Router&()> node) : node_(std::move(node)) {}
 
   std::unique_ptr<router::Session> open_session() override {
     OSTRAKA_UNREACHABLE("a script has its state");
@@ -32,6 +32,7 @@ class TimeOfState final : public router::Router {
   void wait(router::Waiter& /*waiter*/) override { OSTRAKA_UNREACHABLE("a script never waits"); }
   void leave(router::Waiter& /*waiter*/) override { OSTRAKA_UNREACHABLE("a script never waits"); }
   base::WallTime log_time_now() override { return now; }
+  bool has_transactions() override { return !has_one_database && node_().has_transactions(); }
   bool refuse_write() override { return false; }
   bool ready() const override { return true; }
   std::optional<router::Database> database(std::uint32_t number) const override {
@@ -39,10 +40,11 @@ class TimeOfState final : public router::Router {
   }
   bool knows_databases() const override { return node_().knows_databases(); }
 
-  base::WallTime now;  // of the entry that the script becomes
+  base::WallTime now;             // of the entry that the script becomes
+  bool has_one_database = false;  // its client has come to an address for Redis Cluster
 
  private:
-  std::function<const router::Router&()> node_;
+  std::function<router::Router&()> node_;
 };
 
 }  // namespace
@@ -120,9 +122,11 @@ class ScriptRunner::Run final : public port::ScriptRun {
       fail(request_.error());
       return true;
     }
-    if (at_ == 0 && running_ == nullptr && !has_watched_keys()) {
-      return true;
+    shared_.time.has_one_database = request_->has_one_database;
+    if (!has_begun_ && !has_watched_keys()) {
+      return !client_.is_waiting();
     }
+    has_begun_ = true;
     for (std::size_t done = 0; at_ < request_->steps.size(); ++done) {
       if (done == kCommandsPerTurn || !finish_step(request_->steps[at_])) {
         return false;
@@ -153,24 +157,19 @@ class ScriptRunner::Run final : public port::ScriptRun {
     }
   }
 
-  // False: the transaction is over.
+  // False: the transaction is over, or pauses.
   bool has_watched_keys() {
     if (!request_->is_transaction) {
       return true;
     }
-    for (const ScriptWatch& watched : request_->watched) {
-      const base::Result<bool> unchanged = client_.is_unchanged(watched);
-      if (!unchanged.has_value()) {
-        fail(unchanged.error());
-        return false;
-      }
-      if (!*unchanged) {
-        begin_transaction_answer(TransactionOutcome::aborted, answer_);
-        return false;
-      }
+    const bool are_unchanged = client_.are_unchanged(request_->watched);
+    if (client_.failure()) {
+      fail(*client_.failure());
+    } else if (!client_.is_waiting()) {
+      begin_transaction_answer(
+          are_unchanged ? TransactionOutcome::done : TransactionOutcome::aborted, answer_);
     }
-    begin_transaction_answer(TransactionOutcome::done, answer_);
-    return true;
+    return are_unchanged;
   }
 
   // False: it pauses.
@@ -191,7 +190,11 @@ class ScriptRunner::Run final : public port::ScriptRun {
     return take_reply(std::move(reply));
   }
 
+  // False: there is none yet, and the step will be begun again.
   bool take_reply(std::string reply) {
+    if (client_.is_waiting()) {
+      return false;
+    }
     if (request_->is_transaction) {
       append_transaction_reply(reply, answer_);
     } else {
@@ -200,7 +203,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
     return true;
   }
 
-  // False: answered.
+  // False: answered, unless its library has yet to come.
   bool begin_script(const ScriptStep& step, std::string& reply) {
     client_.begin(step);
     program_ = {.text = step.text,
@@ -232,6 +235,7 @@ class ScriptRunner::Run final : public port::ScriptRun {
   Library library_;       // of the function that runs
   std::string function_;  // its name there
   std::size_t at_ = 0;    // the step that runs
+  bool has_begun_ = false;
   std::string answer_;
   std::unique_ptr<port::ScriptRun> running_;  // last: it uses the others
 };

@@ -1,5 +1,5 @@
-// Runs scripts of clients where their shard is led. One for each node; what it is given outlives
-// it.
+// Runs scripts of clients: where their shard is led, or where the client is when their keys lie in
+// several shards. One for each node; what it is given outlives it.
 //
 // Threads: the reactor of the shards.
 #pragma once
@@ -21,7 +21,7 @@ class ScriptRunner final : public port::ScriptRunner {
   struct Parts {
     port::Executor& executor;
     // For what SELECT's numbers stand for. Asked when a script runs: shards are there earlier.
-    std::function<const router::Router&()> router;
+    std::function<router::Router&()> router;
     ServerInfo& info;
     port::Interpreter& interpreter;
   };

@@ -321,7 +321,7 @@ World::World(Options options, std::uint64_t seed)
       client_network_(fabric, client_executor_, "client") {
   scripts = std::make_unique<ScriptRunner>(
       ScriptRunner::Parts{.executor = executor,
-                          .router = [this]() -> const router::Router& { return router; },
+                          .router = [this]() -> router::Router& { return router; },
                           .info = info,
                           .interpreter = *interpreter},
       options);

@@ -125,6 +125,16 @@ TEST_F(UsersTest, MayRunTheirCommandsOnTheirKeys) {
   EXPECT_EQ(client->command("GET other"), "$-1\r\n");
 }
 
+TEST_F(UsersTest, WhoMayNotBeginATransactionDoesNothingOfItAndCanEndIt) {
+  load("user app on >pw ~* +@all -@transaction");
+  const auto client = login("app");
+  EXPECT_EQ(client->command("OSTRAKA.BEGIN"), no_command("ostraka.begin"));
+  EXPECT_TRUE(client->command("SET a 1").starts_with("-NOPERM the transaction has failed"));
+  EXPECT_EQ(client->command("OSTRAKA.ROLLBACK"), "+OK\r\n");
+  EXPECT_EQ(client->command("OSTRAKA.ROLLBACK"), no_command("ostraka.rollback"));
+  EXPECT_EQ(client->command("GET a"), "$-1\r\n");
+}
+
 // Keys are found as the command itself finds them, whatever its other words are.
 TEST_F(UsersTest, CannotHideAKeyBehindAnOption) {
   load("user app on >pw ~s* +@all");

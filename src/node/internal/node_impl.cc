@@ -273,7 +273,7 @@ void Node::Impl::open_scripts() {
   context_.parts.scripts = std::make_unique<gateway::resp::ScriptRunner>(
       gateway::resp::ScriptRunner::Parts{
           .executor = context_.environment.executor,
-          .router = [this]() -> const router::Router& { return *context_.parts.router(); },
+          .router = [this]() -> router::Router& { return *context_.parts.router(); },
           .info = reporting_,
           .interpreter = *context_.environment.interpreter},
       std::move(options));
@@ -312,8 +312,9 @@ void Node::Impl::build_parts() {
   store_options.replica.sleep_after = kSleepAfter;
   store_options.shared.records = context_.options.state.cache_bytes;
   // So that its client hears why it was ended.
-  store_options.replica.script_time_max =
+  const base::Duration script_time_max =
       context_.options.redis.call_deadline - base::Duration::seconds(1);
+  store_options.replica.script_time_max = script_time_max;
   parts.store =
       std::make_unique<store::Store>(store::Environment{.executor = executor,
                                                         .engine = *parts.engine,
@@ -327,6 +328,8 @@ void Node::Impl::build_parts() {
   router_options.shard = kShard;
   router_options.self = context_.identity.node;
   router_options.seed = context_.prng.next();
+  router_options.scripts = parts.scripts.get();
+  router_options.script_time_max = script_time_max;
   parts.distribution = std::make_unique<Distribution>(Distribution::Parts{
       .executor = executor,
       .store = *parts.store,

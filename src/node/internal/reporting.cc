@@ -95,7 +95,7 @@ bool Reporting::is_catching_up() {
 }
 
 bool Reporting::kill_scripts() {
-  bool any = false;
+  bool any = node_.parts.router()->kill_scripts();
   for (const model::ShardId shard : node_.parts.store->shards()) {
     replica::Replica* const replica = node_.parts.store->find(shard);
     any = (replica != nullptr && replica->kill_script()) || any;

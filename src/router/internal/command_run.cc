@@ -142,6 +142,10 @@ void CommandRun::run_in_workspace() {
   const auto workspace = std::make_shared<Workspace>(coordinator_, attempt_, kStagedPatience);
   // Also what has failed is committed, as nothing: its error is that of the workspace.
   workspace->execute(command_, [self = shared_from_this(), workspace](Answer answer) {
+    if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
+      self->on_tried(std::move(answer));  // whatever it has read: it has done nothing
+      return;
+    }
     workspace->commit(
         [self, workspace, results = std::move(answer)](const base::Status& status) mutable {
           if (!status.has_value()) {

@@ -9,6 +9,7 @@
 #include "router/cluster_router.h"
 #include "router/internal/errands.h"
 #include "router/internal/sharded_context.h"
+#include "router/internal/spread_scripts.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -66,6 +67,7 @@ class Coordinator {
   ShardedContext& context;
   ShardAccess& shards;
   Errands errands;
+  SpreadScripts scripts{context, errands};
 
  private:
   [[nodiscard]] bool look_at_version();

@@ -69,11 +69,9 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
   void perform_alone(const codec::Operation& operation, OnAnswer done) {
     if (has_several_keys(operation)) {
       perform_apart(workspace_, operation, std::move(done));
-      return;
+    } else {
+      workspace_->coordinator().scripts.run(workspace_, operation, std::move(done));
     }
-    workspace_->coordinator().errands.soon([then = std::move(done)]() mutable {
-      then(base::fail(base::ErrorCode::unsupported, "its keys are in different shards"));
-    });
   }
 
   void take(const Answers& answers) {

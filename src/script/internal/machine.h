@@ -42,6 +42,8 @@ class Machine {
   [[nodiscard]] const Options& options() const { return options_; }
   // Counts work; may pause the script. No destructor may be due in the caller.
   void spend(std::uint32_t steps);
+  // Until the next advance(). The same holds.
+  void pause() { fiber_.leave(); }
 
   port::ReplyForm call_form = port::ReplyForm::resp2;  // redis.setresp()
   std::uint64_t random = 0x1234ABCD330E;               // of math.random()

@@ -82,8 +82,14 @@ bool call_command(lua_State* lua) {
   for (const base::ByteView word : machine.words) {
     steps += kStepsOfWord + (word.size() / kBytesPerStep);
   }
-  machine.reply.clear();
-  machine.host().call(machine.words, machine.call_form, machine.reply);
+  while (true) {
+    machine.reply.clear();
+    machine.host().call(machine.words, machine.call_form, machine.reply);
+    if (!machine.host().is_waiting()) {
+      break;
+    }
+    machine.pause();  // here, where nothing of the host is on the stack
+  }
   lua_settop(lua, 0);  // the words may have filled the stack
   const bool failed = machine.reply.starts_with('-');
   push_reply(lua, machine.reply, machine.call_form);

@@ -4,6 +4,7 @@
 #include "base/time.h"
 #include "codec/resp_writer.h"
 #include "gateway/resp/command_table.h"
+#include "gateway/resp/internal/open_transaction.h"
 #include "gateway/resp/internal/subscriptions.h"
 #include "gateway/resp/internal/tracked_client.h"
 #include "gateway/resp/server_info.h"
@@ -93,6 +94,8 @@ struct ClientState {
   router::Consistency consistency;  // of reads
   TransactionState transaction;
   std::vector<WatchedKey> watched;
+  std::unique_ptr<OpenTransaction> open;  // from OSTRAKA.BEGIN to its end
+  ChosenDatabase database_at_begin;
   Subscriptions subscriptions;
   base::Instant connected_at;
   base::Instant last_active;
@@ -129,6 +132,7 @@ struct ClientState {
     replies = Replies::on;
     transaction.clear();
     watched.clear();
+    open.reset();
   }
 };
 

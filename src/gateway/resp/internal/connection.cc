@@ -74,6 +74,7 @@ Connection::~Connection() {
   phase_ = Phase::ended;
   leave_blocked();
   end_subscriptions();
+  client_.open.reset();
   session_.reset();
   server_.statistics.commands_in_flight -= pipeline_.size();
 }
@@ -137,6 +138,9 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
 }
 
 std::uint32_t Connection::in_flight_allowed() const {
+  if (client_.open != nullptr) [[unlikely]] {
+    return 1;  // also what came before OSTRAKA.BEGIN has ended before the first of its commands
+  }
   const std::uint32_t always = server_.options.connection.in_flight_max;
   const bool is_alone = server_.statistics.commands_in_flight - pipeline_.size() < always / 4;
   return is_alone ? always + in_flight_earned_ : always;
@@ -232,6 +236,9 @@ void Connection::check_time(base::Instant now) {
   }
   const Options& options = server_.options;
   const ConnectionLimits& limits = options.connection;
+  if (client_.open != nullptr) {
+    client_.open->fail_if_overdue(now);
+  }
   read_on_if_possible();  // a queue that was never above the stream's own mark tells nobody
   // A client may write for long before it reads.
   const bool stalled = stream_->pending_bytes() > 0 && now - last_progress() >= limits.output_stall;
@@ -343,6 +350,7 @@ void Connection::give_up() {
   }
   drop_long_reply();
   session_.reset();  // its calls end as cancelled
+  client_.open.reset();
   if (phase_ == Phase::open && running_.job != nullptr) {
     abandon_job({base::ErrorCode::cancelled, "the node is shutting down"});
   }
@@ -401,6 +409,9 @@ void Connection::flush() {
 void Connection::count_memory() {
   std::size_t bytes = request_memory_ + stream_->pending_bytes() + client_.transaction.bytes +
                       client_.subscriptions.bytes;
+  if (client_.open != nullptr) {
+    bytes += client_.open->held_bytes();
+  }
   if (running_.job != nullptr) {
     bytes += running_.job->held_bytes();
   }
@@ -538,7 +549,7 @@ void Connection::run_job(JobNext next) {
     call.command = base::Buffer::take(builder_.take());
     call.consistency = running_.job->needs_latest() ? router::Consistency() : client_.consistency;
     call.deadline = running_.deadline;
-    session_->submit(call);
+    session_for(running_.slot->id).submit(call);
     return;
   }
   Slot& slot = *running_.slot;

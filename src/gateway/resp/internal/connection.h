@@ -122,6 +122,7 @@ class Connection final : public port::StreamHandler,
   // Dispatch (dispatch.cc).
   void dispatch(Arguments words);
   [[nodiscard]] const CommandSpec* look_up(Arguments words);
+  [[nodiscard]] bool is_taken_by_open(const CommandSpec& spec);
   [[nodiscard]] bool accepts(const CommandSpec& spec, Arguments words);
   [[nodiscard]] std::string refusal_of_shards(const CommandSpec& spec, Arguments words,
                                               bool asking);
@@ -170,6 +171,7 @@ class Connection final : public port::StreamHandler,
   [[nodiscard]] Slot& begin_slot(CommandId id);
   void answer(const CommandSpec& spec, std::string_view encoded_reply);
   void answer_error(const CommandSpec& spec, std::string_view error);
+  [[nodiscard]] router::Session& session_for(CommandId id);
   void submit(Slot& slot, std::string command, bool read_only);
   void end_slot(Slot& slot);
   void render(Slot& slot, const base::Result<base::ByteView>& results, std::string& out);

@@ -6,6 +6,7 @@
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/handlers.h"
 #include "gateway/resp/internal/logins.h"
+#include "gateway/resp/internal/open_commands.h"
 #include "gateway/resp/internal/publishing.h"
 #include "gateway/resp/internal/redirect.h"
 #include "gateway/resp/internal/together.h"
@@ -83,7 +84,8 @@ void Connection::dispatch(Arguments words) {
     return;
   }
   const CommandSpec* spec = look_up(words);
-  if (spec == nullptr || !accepts(*spec, words)) {
+  if (spec == nullptr || (client_.open != nullptr && !is_taken_by_open(*spec)) ||
+      !accepts(*spec, words)) {
     return;
   }
   client_.last_command = spec->id;
@@ -123,6 +125,16 @@ const CommandSpec* Connection::look_up(Arguments words) {
   return spec;
 }
 
+// False: refused, answered.
+bool Connection::is_taken_by_open(const CommandSpec& spec) {
+  client_.open->fail_if_overdue(server_.executor.now());
+  const std::string refusal = refusal_in_open(client_, spec);
+  if (!refusal.empty()) {
+    reject(&spec, refusal);
+  }
+  return refusal.empty();
+}
+
 bool Connection::accepts(const CommandSpec& spec, Arguments words) {
   if (!arity_matches(spec, words.size())) {
     reject(&spec, wrong_arity(spec.name));
@@ -132,7 +144,8 @@ bool Connection::accepts(const CommandSpec& spec, Arguments words) {
     reject(&spec, text::kNoAuth);
     return false;
   }
-  if (!client_.user->may_do_all()) {
+  // Who had no right to begin a transaction must be able to get out of it.
+  if (!client_.user->may_do_all() && (client_.open == nullptr || !client_.open->has_failed())) {
     if (const std::string refusal = refusal_of_rights(server_, client_, spec, words);
         !refusal.empty()) {
       reject(&spec, refusal);
@@ -194,6 +207,7 @@ void Connection::reject(const CommandSpec* spec, std::string_view error) {
   if (client_.transaction.active) {
     client_.transaction.dirty = true;
   }
+  note_refused(client_, spec, error);
   std::string reply;
   codec::RespWriter writer(reply, client_.protocol);
   if (spec != nullptr) {
@@ -219,6 +233,9 @@ void Connection::refuse_busy(const CommandSpec& spec) {
         .error(error_reply({base::ErrorCode::busy, {}}, Effect::may_write));
     return reply;
   }();
+  if (client_.open != nullptr) [[unlikely]] {
+    client_.open->fail(error_reply({base::ErrorCode::busy, {}}, Effect::may_write));
+  }
   ++server_.statistics.of(spec.id).rejected;
   server_.statistics.count_error(kReply);
   reply_in_turn(kReply);
@@ -257,7 +274,7 @@ void Connection::execute(const CommandSpec& spec, Arguments words) {
   } else if (handler.job != nullptr &&
              (handler.needs_no_job == nullptr || !handler.needs_no_job(server_, words))) {
     execute_job(spec, handler.job(), words);
-  } else if (handler.encode != nullptr && !may_block(handler, words)) {
+  } else if (handler.encode != nullptr && (!may_block(handler, words) || client_.open != nullptr)) {
     execute_plan(spec, handler.encode, words);
   } else if (handler.encode != nullptr) {
     execute_blocking(spec, handler.encode, words);
@@ -337,13 +354,17 @@ void Connection::execute_job(const CommandSpec& spec, std::unique_ptr<Job> job, 
   run_job(running_.job->start(context, words));
 }
 
+router::Session& Connection::session_for(CommandId id) {
+  return client_.open == nullptr || is_beside_open(id) ? *session_ : *client_.open;
+}
+
 void Connection::submit(Slot& slot, std::string command, bool read_only) {
   slot.command = base::Buffer::take(std::move(command));
   slot.read_only = read_only;
   slot.consistency = client_.consistency;
   slot.deadline = slot.started + server_.options.call_deadline;
   submitted_ = &slot;
-  session_->submit(slot);
+  session_for(slot.id).submit(slot);
   submitted_ = nullptr;
   // It may have its answer by now, and the slot be somebody else's.
   if (pipeline_.is_last(slot) && !slot.done) {

@@ -2,6 +2,7 @@
 
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/geo_search.h"
+#include "gateway/resp/internal/open_commands.h"
 #include "gateway/resp/internal/script_plan.h"
 #include "gateway/resp/internal/sorting.h"
 #include "gateway/resp/internal/stream_words.h"
@@ -166,6 +167,9 @@ constexpr void add_local(Table& table) {
   table.local(CommandId::time, answer_time);
   table.local(CommandId::wait, answer_wait);
   table.local(CommandId::unwatch, answer_unwatch);
+  table.local(CommandId::ostraka_begin, answer_begin);
+  table.job(CommandId::ostraka_commit, make_commit_job);
+  table.local(CommandId::ostraka_rollback, answer_rollback);
 }
 
 constexpr void add_users(Table& table) {

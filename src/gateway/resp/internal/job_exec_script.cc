@@ -134,6 +134,7 @@ class ScriptedExecJob final : public Job {
                       .keyspace = place_ ? place_->first : first.keyspace,
                       .number = writer_of(context.client),
                       .key = place_ ? place_->second : base::ByteView(),
+                      .key2 = keys_named_in(context.server, request),
                       .value = encoded});
     return JobNext::call;
   }
@@ -174,7 +175,7 @@ class ScriptedExecJob final : public Job {
     return known;
   }
 
-  // One key says where all of it lies: that they lie together has been seen to.
+  // Where all of it runs, if its keys lie together.
   void note_place(model::KeyspaceId keyspace, base::ByteView key) {
     if (!place_) {
       place_ = {keyspace, key};

@@ -138,7 +138,19 @@ codec::PublishedMessage message_of(Arguments words) {
 }
 
 void answer_publish(LocalContext& context, Arguments words, RespWriter& reply) {
-  reply.integer(static_cast<std::int64_t>(context.server.channels.publish(message_of(words))));
+  Channels& channels = context.server.channels;
+  const codec::PublishedMessage message = message_of(words);
+  if (context.client.open == nullptr) {
+    reply.integer(static_cast<std::int64_t>(channels.publish(message)));
+    return;
+  }
+  std::string encoded;
+  codec::append(message, encoded);
+  if (context.client.open->hold_back(encoded)) {
+    reply.integer(static_cast<std::int64_t>(channels.receivers(message.kind, message.channel)));
+  } else {
+    reply.error(OpenTransaction::kTooManyMessages);
+  }
 }
 
 void answer_pubsub_channels(LocalContext& context, Arguments words, RespWriter& reply) {

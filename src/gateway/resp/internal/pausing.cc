@@ -31,8 +31,10 @@ bool Connection::is_held(Arguments words) const {
     return false;
   }
   const auto& queue = client_.transaction.queue;
+  const bool commits = spec->id == CommandId::ostraka_commit && client_.open != nullptr &&
+                       !client_.open->is_read_only();
   const bool writes =
-      may_have_effects(server_, spec->id, words) ||
+      commits || may_have_effects(server_, spec->id, words) ||
       (spec->id == CommandId::exec && std::ranges::any_of(queue, [this](const auto& queued) {
          return may_have_effects(server_, queued.id, queued.words);
        }));

@@ -19,18 +19,25 @@ void attach_messages(base::ByteView messages, std::string& answer) {
   answer = std::move(whole);
 }
 
+base::ByteView attached_messages(base::ByteView answer) {
+  return answer.starts_with(kAttached) ? base::Reader(answer.substr(1)).bytes() : base::ByteView();
+}
+
+void publish_messages(base::ByteView messages, Channels& channels) {
+  base::Reader in(messages);
+  while (const auto message = codec::next_message(in)) {
+    static_cast<void>(channels.publish(*message));
+  }
+}
+
 base::ByteView detach_messages(base::ByteView answer, Channels* channels) {
   if (!answer.starts_with(kAttached)) {
     return answer;
   }
   base::Reader in(answer.substr(1));
-  base::Reader messages(in.bytes());
-  while (channels != nullptr) {
-    const auto message = codec::next_message(messages);
-    if (!message) {
-      break;
-    }
-    static_cast<void>(channels->publish(*message));
+  const base::ByteView messages = in.bytes();
+  if (channels != nullptr) {
+    publish_messages(messages, *channels);
   }
   return in.rest();
 }

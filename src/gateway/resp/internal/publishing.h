@@ -28,6 +28,8 @@ void unsubscribe_all(LocalContext& context);
 // script has been carried out. `messages`: codec::append() of each; empty: the answer stays as it
 // is.
 void attach_messages(base::ByteView messages, std::string& answer);
+[[nodiscard]] base::ByteView attached_messages(base::ByteView answer);
+void publish_messages(base::ByteView messages, Channels& channels);
 // The answer without them; `channels` null: they are not published.
 [[nodiscard]] base::ByteView detach_messages(base::ByteView answer, Channels* channels);
 // Publishes what is attached to the next result, and leaves that where it is.

@@ -17,6 +17,9 @@ constexpr std::string_view kUnknown = "ERR Unknown Redis command called from scr
 constexpr std::string_view kArity = "ERR Wrong number of args calling Redis command from script";
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
 constexpr std::string_view kReadOnly = "ERR Write commands are not allowed from read-only scripts.";
+constexpr std::string_view kStaysAtHome =
+    "ERR a script that is called in databases 0 to 15 cannot use those that are cut into shards: "
+    "call it in one of them";
 constexpr std::string_view kNoKeyNamed =
     "CROSSSLOT In a database that is cut into shards a script has to be called with one of the "
     "keys "
@@ -134,9 +137,10 @@ std::optional<std::string> ScriptClient::find_in_any_case(std::string& function)
 
 std::string ScriptClient::find_function(const ScriptStep& step, Library& library,
                                         std::string& registered) {
+  begin_asking();
   registered = step.text;
   std::optional<std::string> name = find_row(function_key(registered));
-  if (!name) {
+  if (!name && !state_.is_over_shards()) {
     name = find_in_any_case(registered);
   }
   const std::optional<std::string> row = name ? find_row(library_key(*name)) : std::nullopt;
@@ -156,15 +160,24 @@ std::string ScriptClient::find_function(const ScriptStep& step, Library& library
   return {};
 }
 
-base::Result<bool> ScriptClient::is_unchanged(const ScriptWatch& watched) {
-  builder_.add(
-      {.code = codec::OpCode::key_version, .keyspace = watched.keyspace, .key = watched.key});
-  results_.clear();
-  OSTRAKA_TRY(state_.execute(builder_.take(), results_));
+bool ScriptClient::are_unchanged(std::span<const ScriptWatch> watched) {
+  if (watched.empty()) {
+    return true;
+  }
+  begin_asking();
+  for (const ScriptWatch& key : watched) {
+    builder_.add({.code = codec::OpCode::key_version, .keyspace = key.keyspace, .key = key.key});
+  }
+  std::string unused;
+  codec::RespWriter reply(unused, codec::RespProtocol::resp2);
+  if (!ask(results_, reply)) {
+    return false;
+  }
   codec::ResultReader reader(results_);
-  codec::ResultValue version;
-  OSTRAKA_TRY(reader.next(version));
-  return version.integer == watched.version;
+  return std::ranges::all_of(watched, [&reader](const ScriptWatch& key) {
+    codec::ResultValue version;
+    return reader.take(version) && version.integer == key.version;
+  });
 }
 
 // As Connection::accepts() does.
@@ -182,21 +195,29 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) cons
   if (has_one_database_ && spec.id == CommandId::select) {
     return std::string(text::kNoSelect);
   }
-  return client_.database.is_cut() ? refusal_of_keys(spec, words) : std::string();
+  const bool is_at_home =
+      !client_.database.is_cut() && !step_->database.is_cut() && !state_.is_over_shards();
+  return is_at_home ? std::string() : refusal_of_keys(spec, words);
 }
 
-// The leader of one shard has all that it may use.
 std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments words) const {
   if (spec.scope == Scope::local) {
     return {};
   }
   const KeyPositions keys = key_positions(spec, words);
   if (keys.first == 0) {
-    return "ERR '" + std::string(spec.name) + "' works in scripts in databases 0 to 15 only";
+    return "ERR '" + std::string(spec.name) +
+           (client_.database.is_cut() ? "' works in scripts in databases 0 to 15 only"
+                                      : "' does not work in a transaction over shards");
   }
   if (!step_->is_script) {
     return {};  // the connected node has looked at the whole transaction
   }
+  if (spans_shards(server_)) {
+    // A leader gives a script up that needs another shard, except for that of the home shard.
+    return std::string(step_->database.is_cut() || state_.is_over_shards() ? "" : kStaysAtHome);
+  }
+  // The leader of one shard has all that it may use.
   if (step_->keys == 0) {
     return std::string(kNoKeyNamed);
   }
@@ -209,6 +230,7 @@ std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments wor
 }
 
 void ScriptClient::execute(const CommandSpec& spec, Arguments words, codec::RespWriter& reply) {
+  begin_asking();
   if (const std::string reason = refusal(spec, words); !reason.empty()) {
     reply.error(reason);
     return;
@@ -260,9 +282,20 @@ void ScriptClient::execute_job(Job& job, Arguments words, codec::RespWriter& rep
   }
 }
 
+void ScriptClient::begin_asking() {
+  if (!std::exchange(is_waiting_, false)) {
+    earlier_results_.clear();
+  }
+  asked_ = 0;
+}
+
 bool ScriptClient::ask(std::string& results, codec::RespWriter& reply) {
   results.clear();
   const std::string command = builder_.take();
+  if (asked_ < earlier_results_.size()) {
+    results = earlier_results_[asked_++];
+    return true;
+  }
   if (!failure_) {
     if (const base::Status done = state_.execute(command, results); !done.has_value()) {
       failure_ = done.error();
@@ -270,8 +303,14 @@ bool ScriptClient::ask(std::string& results, codec::RespWriter& reply) {
   }
   if (failure_) {
     reply.error(error_reply(*failure_, Effect::read_only));
+    return false;
   }
-  return !failure_;
+  is_waiting_ = state_.is_waiting();
+  if (!is_waiting_ && state_.is_over_shards()) {
+    earlier_results_.push_back(results);
+    ++asked_;
+  }
+  return !is_waiting_;
 }
 
 }  // namespace ostraka::gateway::resp

@@ -1,6 +1,9 @@
 // A client inside a script: its commands are those of every client, through the same encoders, jobs
 // and renderers, but each has its results at once, from the state that the script sees.
 //
+// Over shards it has not. Then the command is left, and begun again when they have come, with all
+// results that it has had so far: so nothing of it is on the stack of a script that pauses.
+//
 // Threads: the shard's reactor. Lives as long as the script runs.
 #pragma once
 
@@ -16,7 +19,9 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
+#include <vector>
 
 namespace ostraka::gateway::resp {
 
@@ -33,6 +38,7 @@ class ScriptClient final : public port::ScriptHost {
   // port::ScriptHost
   void call(std::span<const base::ByteView> words, port::ReplyForm form,
             std::string& reply) override;
+  [[nodiscard]] bool is_waiting() const override { return is_waiting_; }
   bool may_call(std::span<const base::ByteView> words) override;
   bool knows(std::span<const base::ByteView> words) override;
 
@@ -42,8 +48,8 @@ class ScriptClient final : public port::ScriptHost {
   // from it too.
   [[nodiscard]] std::string find_function(const ScriptStep& step, Library& library,
                                           std::string& registered);
-  // Whether a watched key is as it was. Errors: of the state.
-  [[nodiscard]] base::Result<bool> is_unchanged(const ScriptWatch& watched);
+  // False, too, when it waits or has failed.
+  [[nodiscard]] bool are_unchanged(std::span<const ScriptWatch> watched);
   // Why the state can't go on; then nothing that the script did counts.
   [[nodiscard]] const std::optional<base::Error>& failure() const { return failure_; }
   // For attach_messages().
@@ -60,7 +66,9 @@ class ScriptClient final : public port::ScriptHost {
   [[nodiscard]] std::optional<std::string> find_row(const std::string& key);
   // The name of its library; `function` becomes what it was registered as.
   [[nodiscard]] std::optional<std::string> find_in_any_case(std::string& function);
-  // False: failed, answered.
+  // Before the first ask() of a command, also when it is begun again.
+  void begin_asking();
+  // False: it waits; or failed, answered.
   [[nodiscard]] bool ask(std::string& results, codec::RespWriter& reply);
 
   ServerContext& server_;
@@ -72,6 +80,9 @@ class ScriptClient final : public port::ScriptHost {
   ClientState client_;
   codec::CommandBuilder builder_;
   std::string results_;
+  bool is_waiting_ = false;
+  std::vector<std::string> earlier_results_;  // of this command, over shards
+  std::size_t asked_ = 0;                     // since it was last begun
   std::string published_;
   std::optional<base::Error> failure_;
 };

@@ -2,9 +2,12 @@
 
 #include "base/sha1.h"
 #include "codec/resp_number.h"
+#include "codec/transaction.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/function_store.h"
 #include "gateway/resp/internal/script_header.h"
+#include "gateway/resp/internal/together.h"
 
 #include <algorithm>
 
@@ -33,7 +36,44 @@ std::string_view refusal_of_count(CommandId id, std::optional<std::int64_t> coun
              : std::string_view();
 }
 
+void append_keys_of(const ScriptStep& step, std::string& names) {
+  const model::KeyspaceId keyspace = step.database.keyspace;
+  if (!step.is_script) {
+    const KeyPositions keys = key_positions(*find_called(step.words), step.words);
+    for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
+      codec::append_key_name(names, keyspace, step.words[i]);
+    }
+    return;
+  }
+  for (const base::ByteView key : step.key_words()) {
+    codec::append_key_name(names, keyspace, key);
+  }
+  if (step.keys == 0) {  // it says at least in which database it is
+    codec::append_key_name(names, keyspace, step.digest);
+  }
+  if (step.is_function) {  // its library lies in the home shard
+    codec::append_key_name(names, kFunctionKeyspace, kVersionKey);
+  }
+}
+
 }  // namespace
+
+std::string keys_named_in(const ServerContext& server, const ScriptRequest& request) {
+  const bool has_cut =
+      std::ranges::any_of(request.steps, &ChosenDatabase::is_cut, &ScriptStep::database) ||
+      std::ranges::any_of(request.watched, model::is_partitioned, &ScriptWatch::keyspace);
+  std::string names;
+  if (!has_cut || !spans_shards(server)) {
+    return names;
+  }
+  for (const ScriptWatch& watched : request.watched) {
+    codec::append_key_name(names, watched.keyspace, watched.key);
+  }
+  for (const ScriptStep& step : request.steps) {
+    append_keys_of(step, names);
+  }
+  return names;
+}
 
 bool names_script_by_digest(CommandId id) {
   return id == CommandId::evalsha || id == CommandId::evalsha_ro;
@@ -116,6 +156,7 @@ bool encode_at_leader(const EncodeContext& context, Arguments words, Plan& plan)
             .keyspace = context.keyspace,
             .number = context.writer,
             .key = words[keys.first],
+            .key2 = keys_named_in(context.server, request),
             .value = encoded});
   plan.render_as(Render::reply);
   return true;
@@ -128,7 +169,7 @@ bool encode_script(const EncodeContext& context, Arguments words, Plan& plan) {
     return plan.fail(planned.error);
   }
   if (planned.step.is_function) {
-    if (context.partition != model::Partition::whole) {
+    if (context.partition != model::Partition::whole && !spans_shards(context.server)) {
       return plan.fail("ERR functions work in databases 0 to 15 only: use EVAL");
     }
   } else if (!names_script_by_digest(context.command)) {
@@ -137,7 +178,7 @@ bool encode_script(const EncodeContext& context, Arguments words, Plan& plan) {
   planned.step.database = {.number = context.database_number,
                            .keyspace = context.keyspace,
                            .partition = context.partition};
-  // Without a key any shard will do: it can use none.
+  // Without a key any shard will do to begin with.
   const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.words[0];
   const std::string rights = rights_of_scripts(context.user);
   ScriptRequest request{.protocol = context.protocol,
@@ -149,6 +190,7 @@ bool encode_script(const EncodeContext& context, Arguments words, Plan& plan) {
             .keyspace = context.keyspace,
             .number = context.writer,
             .key = key,
+            .key2 = keys_named_in(context.server, request),
             .value = encoded});
   plan.render_as(Render::reply);
   return true;

@@ -17,6 +17,9 @@ namespace ostraka::gateway::resp {
 // The digest as it is stored: in lower case.
 [[nodiscard]] std::string digest_from(base::ByteView word);
 
+// For the router, as key2 of run_script. Empty where one shard has to have all keys.
+[[nodiscard]] std::string keys_named_in(const ServerContext& server, const ScriptRequest& request);
+
 // A step whose views point into the words, `digest` and the known texts of the server.
 struct PlannedScript {
   ScriptStep step;

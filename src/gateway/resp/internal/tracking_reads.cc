@@ -70,7 +70,8 @@ void Connection::track_read(base::ByteView key, TrackedReads& reads) {
   const bool may_keep = !client_.database.is_cut() ||
                         (server_.tracking.may_keep_of_shards() &&
                          client_.consistency.kind == router::ConsistencyKind::linearizable);
-  if (!may_keep) {
+  // What an open transaction reads may be its own write, which may never be done.
+  if (!may_keep || client_.open != nullptr) {
     reads.note_stale(key);
   }
 }

@@ -1,0 +1,152 @@
+#include "gateway/resp/internal/open_commands.h"
+
+#include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/handlers.h"
+#include "gateway/resp/internal/publishing.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+constexpr std::string_view kNotAtClusterAddress =
+    "ERR OSTRAKA.BEGIN does not work on an address for clients of Redis Cluster: use an ordinary "
+    "one, and SELECT";
+constexpr std::string_view kNoOpenTransactions =
+    "ERR no OSTRAKA.BEGIN until every node runs this release and the cluster version is 3";
+
+// Empty when the words are fine, else the error.
+std::string_view read_begin(Arguments words, bool& is_read_only) {
+  for (const base::ByteView word : words.subspan(1)) {
+    if (equals_ignoring_case(word, "readonly")) {
+      is_read_only = true;
+    } else if (equals_ignoring_case(word, "snapshot")) {
+      return "ERR OSTRAKA.BEGIN SNAPSHOT is not supported: every transaction is SERIALIZABLE";
+    } else if (equals_ignoring_case(word, "at")) {
+      return "ERR OSTRAKA.BEGIN AT is not supported: earlier values are not kept";
+    } else if (!equals_ignoring_case(word, "serializable")) {
+      return text::kSyntax;
+    }
+  }
+  return {};
+}
+
+// As after a MULTI that did not run: who tries again begins where the first try began.
+void end_uncommitted(ClientState& client) {
+  client.database = client.database_at_begin;
+  client.open.reset();
+}
+
+bool ends_open(CommandId id) {
+  return id == CommandId::ostraka_commit || id == CommandId::ostraka_rollback ||
+         id == CommandId::reset || id == CommandId::quit;
+}
+
+bool fits_open(const CommandSpec& spec) {
+  const CommandId id = spec.id;
+  const Handler& handler = handler_of(id);
+  if (id == CommandId::ostraka_begin || id == CommandId::watch ||
+      id == CommandId::client_tracking || id == CommandId::client_reply ||
+      (handler.in_turn && !publishes(id))) {
+    return false;
+  }
+  // What goes over keys that it does not name could not be checked at the commit.
+  return handler.local != nullptr || has_keys(spec) || runs_script(id) || is_beside_open(id);
+}
+
+class CommitJob final : public Job {
+ public:
+  JobNext start(JobContext& context, Arguments /*words*/) override {
+    OpenTransaction* const open = context.client.open.get();
+    if (open == nullptr) {
+      context.reply.error("ERR OSTRAKA.COMMIT without OSTRAKA.BEGIN");
+      return JobNext::done;
+    }
+    if (open->has_failed()) {
+      context.reply.error(open->refusal());
+      end_uncommitted(context.client);
+      return JobNext::done;
+    }
+    open->commit_next();
+    // A write: without an answer its outcome is unknown.
+    context.call.add({.code = codec::OpCode::touch, .keyspace = context.client.database.keyspace});
+    return JobNext::call;
+  }
+
+  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
+    // Before the reply begins: its client may listen itself.
+    std::exchange(context.client.open, nullptr)->publish(context.server.channels);
+    context.reply.simple("OK");
+    return JobNext::done;
+  }
+
+  void abandoned(JobContext& context) override { end_uncommitted(context.client); }
+};
+
+}  // namespace
+
+void answer_begin(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  ServerContext& server = context.server;
+  OpenTransaction::Terms terms{
+      .began = server.executor.now(),
+      .time_max = server.options.connection.open_transaction_max,
+      .message_bytes_max = server.options.connection.transaction_bytes_max};
+  std::string_view refusal = read_begin(words, terms.is_read_only);
+  if (refusal.empty() && server.options.cluster != nullptr) {
+    refusal = kNotAtClusterAddress;
+  } else if (refusal.empty() && !server.router.has_transactions()) {
+    refusal = refusal_of_version(server, kNoOpenTransactions);
+  }
+  if (!refusal.empty()) {
+    note_refused(context.client, &spec_of(CommandId::ostraka_begin), refusal);
+    reply.error(refusal);
+    return;
+  }
+  context.client.database_at_begin = context.client.database;
+  context.client.open = std::make_unique<OpenTransaction>(server.router.begin_transaction(), terms);
+  reply.simple("OK");
+}
+
+void answer_rollback(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
+  if (context.client.open == nullptr) {
+    reply.error("ERR OSTRAKA.ROLLBACK without OSTRAKA.BEGIN");
+    return;
+  }
+  end_uncommitted(context.client);
+  reply.simple("OK");
+}
+
+std::unique_ptr<Job> make_commit_job() { return std::make_unique<CommitJob>(); }
+
+std::string refusal_in_open(const ClientState& client, const CommandSpec& spec) {
+  if (ends_open(spec.id)) {
+    return {};
+  }
+  if (client.open->has_failed()) {
+    return client.open->refusal() + "; OSTRAKA.ROLLBACK ends it";
+  }
+  if (!fits_open(spec)) {
+    return "ERR '" + std::string(spec.name) + "' is not allowed after OSTRAKA.BEGIN";
+  }
+  if (client.open->is_read_only() && has_effects(spec.id)) {
+    return "ERR '" + std::string(spec.name) + "' may write, and the transaction is READONLY";
+  }
+  return {};
+}
+
+void note_refused(ClientState& client, const CommandSpec* spec, std::string_view error) {
+  if (client.open != nullptr) {
+    client.open->fail(error);
+    return;
+  }
+  // In these states the commands behind it are not carried out anyway.
+  const bool is_harmless =
+      !client.authenticated || client.transaction.active ||
+      (client.subscriptions.any() && client.protocol == codec::RespProtocol::resp2);
+  if (spec != nullptr && spec->id == CommandId::ostraka_begin && !is_harmless) {
+    client.database_at_begin = client.database;
+    client.open = std::make_unique<OpenTransaction>(error);
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,92 @@
+#include "gateway/resp/internal/open_transaction.h"
+
+#include "base/assert.h"
+#include "codec/operation.h"
+#include "codec/result_value.h"
+#include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/publishing.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+
+OpenTransaction::OpenTransaction(std::unique_ptr<router::Transaction> transaction,
+                                 const Terms& terms)
+    : terms_(terms), transaction_(std::move(transaction)) {}
+
+// Its call in flight ends, and finds everything still there.
+OpenTransaction::~OpenTransaction() { transaction_.reset(); }
+
+void OpenTransaction::submit(router::Call& call) {
+  OSTRAKA_ASSERT(call_ == nullptr && transaction_ != nullptr, "one call at a time, until it fails");
+  call_ = &call;
+  command = call.command;
+  read_only = call.read_only;
+  deadline = call.deadline;
+  if (commits_) {
+    transaction_->commit(*this);
+  } else {
+    transaction_->submit(*this);
+  }
+}
+
+void OpenTransaction::complete(const base::Result<base::ByteView>& results) {
+  router::Call& call = *std::exchange(call_, nullptr);
+  command = {};
+  if (!results.has_value()) {
+    fail(error_reply(results.error(), Effect::read_only));
+  } else if (codec::is_only(call.command.view(), codec::OpCode::run_script)) {
+    complete_script(call, *results);
+    return;
+  }
+  call.complete(results);
+}
+
+// Whoever renders its answer would publish what is attached to it.
+void OpenTransaction::complete_script(router::Call& call, base::ByteView results) {
+  codec::ResultValue value;
+  if (!codec::ResultReader(results).take(value) || value.kind != codec::ValueKind::bytes) {
+    fail(failure_reply(codec::Failure::script_ended));
+    call.complete(results);
+    return;
+  }
+  if (!hold_back(attached_messages(value.bytes))) {
+    call.complete(base::fail(base::ErrorCode::too_large, "what the transaction publishes"));
+    return;
+  }
+  std::string alone;
+  codec::ResultWriter(alone).bytes(detach_messages(value.bytes, nullptr));
+  call.complete(base::ByteView(alone));
+}
+
+void OpenTransaction::fail(std::string_view error) {
+  if (has_failed()) {
+    return;
+  }
+  const std::string_view kind = error.substr(0, error.find(' '));
+  refusal_.append(kind)
+      .append(" the transaction has failed, and nothing of it is done:")
+      .append(error.substr(kind.size()));
+  std::string().swap(messages_);
+  transaction_.reset();
+}
+
+// A call that is under way ends by its own deadline.
+void OpenTransaction::fail_if_overdue(base::Instant now) {
+  if (!has_failed() && call_ == nullptr && !commits_ && now - terms_.began >= terms_.time_max) {
+    fail("ERR it was open for " + std::to_string(terms_.time_max.as_milliseconds() / 1000) + " s");
+  }
+}
+
+bool OpenTransaction::hold_back(base::ByteView messages) {
+  if (messages_.size() + messages.size() > terms_.message_bytes_max) {
+    fail(kTooManyMessages);
+    return false;
+  }
+  messages_.append(messages);
+  return true;
+}
+
+void OpenTransaction::publish(Channels& channels) const { publish_messages(messages_, channels); }
+
+}  // namespace ostraka::gateway::resp
