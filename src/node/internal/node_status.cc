@@ -207,6 +207,14 @@ void router_metrics(const NodeFacts& facts, MetricsText& out) {
             "Writes that ended with an unknown outcome", counters.unknown_outcomes);
     counter(out, "ostraka_router_deadlines_total", "Calls that ended at their deadline",
             counters.deadlines);
+    counter(out, "ostraka_router_transactions_total",
+            "Transactions over shards committed for clients of this node", counters.transactions);
+    counter(out, "ostraka_router_conflicts_total", "Tries that another one was in the way of",
+            counters.conflicts);
+    counter(out, "ostraka_router_turned_away_total",
+            "Commands that a shard turned away, and that went again", counters.turned_away);
+    counter(out, "ostraka_router_settled_total",
+            "Transactions ended here in place of the node that had begun them", counters.settled);
   }
   peer::append_peer_metrics(facts.peers, out);
 }
