@@ -49,6 +49,7 @@ ostraka_module(
     program.cc
     recover_command.cc
     server_command.cc
+    txn_command.cc
     version_command.cc
   HEADERS bench_command.h commands.h laboratory.h numbers.h program.h
   INTERNAL_HEADERS

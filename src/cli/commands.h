@@ -15,7 +15,7 @@ class App;
 
 namespace ostraka::cli {
 
-// Exit codes of every subcommand except `server` (server/run.h) and `check` (its own).
+// Exit codes of every subcommand except `server` (server/run.h) and `check`; `txn` has one more.
 inline constexpr int kExitOk = 0;
 inline constexpr int kExitFailed = 1;       // definitely not done, or a check failed
 inline constexpr int kExitUsage = 2;        // wrong flags or input
@@ -60,6 +60,7 @@ std::unique_ptr<Command> make_get_command();
 std::unique_ptr<Command> make_put_command();
 std::unique_ptr<Command> make_del_command();
 std::unique_ptr<Command> make_scan_command();
+std::unique_ptr<Command> make_txn_command();
 std::unique_ptr<Command> make_import_command();
 std::unique_ptr<Command> make_export_command();
 std::unique_ptr<Command> make_bench_command();

@@ -20,7 +20,7 @@ def check_parsing():
     expect_refusal(["--nonsense"], USAGE, "--nonsense", "'ostraka --help'")
     for words in ("server", "demo", "status", "leader transfer", "member list", "get", "put", "del",
                   "scan", "bench", "sim", "lab list", "lab show", "lab run", "lab serve", "check",
-                  "version", "completion"):
+                  "version", "completion", "txn"):
         expect_refusal([*words.split(), "--nonsense"], USAGE, "--nonsense",
                        f"'ostraka {words} --help'")
     for words, what in (("leader", "transfer"), ("member", "list"), ("leader transfer", "--to"),
@@ -65,7 +65,7 @@ def check_help():
     for words in ("", "server", "demo", "status", "leader", "leader transfer", "member",
                   "member list", "member add", "member promote", "member remove", "get", "put",
                   "del", "scan", "bench", "sim", "lab", "lab list", "lab show", "lab run",
-                  "lab serve", "check", "version", "completion"):
+                  "lab serve", "check", "version", "completion", "txn"):
         code, out, _ = run(*words.split(), "--help")
         assert code == 0 and "xample" in out and "ostraka " + words in out, f"{words}: {out}"
 
