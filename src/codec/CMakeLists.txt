@@ -30,6 +30,7 @@ ostraka_module(
     field_expiry.h
     http.h
     log_record.h
+    op_code.h
     operation.h
     peer_frame.h
     peer_frame_greeting.h

@@ -83,7 +83,7 @@ base::Status Workspace::plan(Look& look) {
   }
   OSTRAKA_ASSIGN(look.operations, codec::operations_of(look.command));
   look.answers.resize(look.operations.size());
-  std::map<const Key*, std::size_t> part_of;
+  std::map<std::pair<model::KeyspaceId, base::ByteView>, std::size_t> part_of;
   std::optional<std::size_t> last;
   for (std::size_t i = 0; i < look.operations.size(); ++i) {
     const codec::Operation& operation = look.operations[i];
@@ -104,7 +104,8 @@ base::Status Workspace::plan(Look& look) {
       if (is_new) {
         hold(operation.key.size());
       }
-      last = part_of.try_emplace(&key->second, look.parts.size()).first->second;
+      last =
+          part_of.try_emplace({operation.keyspace, operation.key}, look.parts.size()).first->second;
       look.parts.resize(std::max(look.parts.size(), *last + 1));
       look.parts[*last].key = &*key;
       look.parts[*last].operations.push_back(i);
