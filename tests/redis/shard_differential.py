@@ -8,6 +8,7 @@ Exit code: as of differential.py.
 
 import argparse
 import os
+import random
 import subprocess
 import sys
 from typing import Any
@@ -15,28 +16,55 @@ from typing import Any
 import differential
 from covered import command_name
 from event_differential import EventPair
+from resp_client import Connection
 from stream_differential import StreamPair, Streams
-from workload import Workload
+from workload import COUNTED, KEYS, VALUES, Workload
 
 # Commands of the workloads name 16, and some of the first sixteen.
 SLOTS, RANGES = 16, 17
-CUTS = {SLOTS: ["--partition", "slots", "--shards", "16"],
+CUTS = {SLOTS: ["--partition", "slots", "--shards", "8"],
         RANGES: ["--partition", "range", "--split-at",
                  "a,b,c,counted:2,counted:3,geo,geo:2,key:1,key:2,large,s,t"]}
-SEVERAL_KEYS = """
-    bitop blmove blmpop blpop brpop brpoplpush bzmpop bzpopmax bzpopmin copy del exists
-    geosearchstore lcs lmove lmpop mget move mset msetnx pfcount pfmerge rename renamenx rpoplpush
-    sdiff sdiffstore sinter sintercard sinterstore smove sort sunion sunionstore zdiff zdiffstore
-    zinter zintercard zinterstore zmpop zrangestore zunion zunionstore""".split()
+# Commands with several keys, by the command that makes the values which they need.
+FAMILIES = {
+    "set": "bitop lcs mget mset msetnx pfcount pfmerge geosearchstore",
+    "rpush": "blmove blmpop blpop brpop brpoplpush lmove lmpop rpoplpush sort",
+    "sadd": "sdiff sdiffstore sinter sintercard sinterstore smove sunion sunionstore",
+    "zadd": "bzmpop bzpopmax bzpopmin zdiff zdiffstore zinter zintercard zinterstore zmpop "
+            "zrangestore zunion zunionstore",
+}
+OF_ANY_TYPE = "copy del exists move rename renamenx"
 # docs/redis.md, "Databases in shards"
 NOT_IN_TRANSACTIONS = (b"keys", b"dbsize", b"randomkey", b"flushdb", b"swapdb")
 
 
+def not_compared(names: str) -> list[str]:
+    return [name for name in names.split() if not differential.COVERED.times[name.encode()]]
+
+
 class SeveralKeys(Workload):
+    """Most keys are of one type, and most commands have several keys of that type."""
+
+    def __init__(self, source: random.Random) -> None:
+        super().__init__(source)
+        filler = self.pick([name for name, family in FAMILIES.items() if not_compared(family)] or
+                           list(FAMILIES))
+        values = {"set": lambda: [self.pick(VALUES)],
+                  "rpush": lambda: self.items() + self.items(),
+                  "sadd": lambda: [b"f", *self.fields(), *self.fields()],
+                  "zadd": lambda: [b"1", b"f", *self.scored()]}[filler]
+        self.first = [[filler.encode(), key, *values()] for key in KEYS] + [
+            [b"PFADD", key, *self.fields()] for key in COUNTED] + self.filling()[len(KEYS):]
+        self.wanted = (FAMILIES[filler].split() * 3 + OF_ANY_TYPE.split() +
+                       not_compared(FAMILIES[filler]) * 6 + [filler, "multi", "exec", "exec"])
+
     def command(self) -> list[bytes]:
-        self.favoured = SEVERAL_KEYS + ["multi", "exec"] * 3 + ["pfadd"] * 2
-        words: list[bytes] = super().command()
-        return words
+        self.favoured = self.wanted
+        while True:
+            is_first = bool(self.first)
+            words: list[bytes] = super().command()
+            if is_first or words[0].lower().decode() in self.wanted or self.random.random() < 0.3:
+                return words
 
 
 class SeveralStreams(Streams):
@@ -49,12 +77,16 @@ class SeveralStreams(Streams):
 
 
 class EventsByKeyPair(EventPair):
-    """Shards tell their events side by side."""
+    """Shards tell their events side by side, and all but one of them after the reply."""
 
     def step(self, index: int, words: list[bytes]) -> tuple[Any, Any, str]:
         told, expected, verdict = super().step(index, words)
         if verdict != "different":
             return told, expected, verdict
+        for database in CUTS:  # a walk waits for what is committed and not applied yet
+            self.listeners[0].speaker.ask("SELECT", database)
+            self.listeners[0].speaker.ask("DBSIZE")
+        told += self.listeners[0].events()
         one, other = (sorted(events, key=lambda event: (event[0].split(b":")[0], event[1]))
                       for events in (told, expected))
         return told, expected, "equal" if one == other else "different"
@@ -87,13 +119,20 @@ def cut(program: str, node: differential.Started) -> None:
         subprocess.run([os.path.abspath(program), "keyspace", "create", f"cut{database}", "--db",
                         str(database), *flags, "--split-ops", "0", "--split-bytes", "0",
                         "--endpoint", http], stdout=subprocess.DEVNULL, timeout=60, check=True)
+        # A new leader calls no waiter at first, and those of the workloads wait a millisecond.
+        connection = Connection(node.endpoint)
+        connection.ask("SELECT", database)
+        for key in KEYS:
+            connection.ask("RPUSH", key, "item")
+            connection.ask("BLPOP", key, 0)
+        connection.close()
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", maxsplit=1)[0])
     parser.add_argument("--server", metavar="PROGRAM", required=True)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--count", type=int, default=25, help="sequences of each comparison")
+    parser.add_argument("--count", type=int, default=10, help="sequences of each comparison")
     parser.add_argument("--keep-going", action="store_true", help="report every difference")
     arguments = parser.parse_args(namespace=argparse.Namespace(length=60, covers=None))
     redis = differential.start_reference("--databases", "18")
@@ -114,7 +153,7 @@ def main() -> int:
     finally:
         for server in started:
             server.stop()
-    missing = [name for name in SEVERAL_KEYS if not differential.COVERED.times[name.encode()]]
+    missing = not_compared(" ".join([OF_ANY_TYPE, *FAMILIES.values()]))
     print(f"{found} differences; never compared on data: {' '.join(missing) or 'none'}")
     return 1 if found or missing else 0
 

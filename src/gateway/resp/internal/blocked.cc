@@ -116,8 +116,8 @@ void BlockedCommand::wait() {
 // Which of several shards calls first is chance, and the order of the keys must not be.
 void BlockedCommand::on_turn(std::size_t key) {
   const std::vector<base::ByteView> words(words_.begin(), words_.end());
-  const bool asks_all = link.is_in_parts && key > 0 && !reads_streams(id_) && !has_met_other_type_;
-  take(asks_all ? words : words_for_key(id_, words, key));
+  asks_all_ = link.is_in_parts && key > 0 && !reads_streams(id_) && !has_met_other_type_;
+  take(asks_all_ ? words : words_for_key(id_, words, key));
 }
 
 void BlockedCommand::take(Arguments words) {
@@ -161,7 +161,7 @@ void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
     client.on_unblocked(error);
   } else if (found_nothing(*results)) {
     has_met_other_type_ = has_met_other_type_ || !codec::begins_with_nil(*results);
-    wait_again();
+    on_vain_turn();
   } else {
     all_.server_.router.leave(*this);
     BlockedClient& client = *std::exchange(client_, nullptr);
@@ -187,7 +187,16 @@ bool BlockedCommand::found_nothing(base::ByteView results) const {
   return !is_of_destination;
 }
 
-void BlockedCommand::wait_again() {
+// A key that a transaction over shards writes calls whether it has elements or not. That must hide
+// neither the type of another key, nor its elements when there is no time for another turn.
+void BlockedCommand::on_vain_turn() {
+  const bool has_other_keys = wish.keys.size() > 1 && !asks_all_ && !reads_streams(id_);
+  if (has_other_keys && model::is_partitioned(wish.keyspace) &&
+      (over_.has_value() || link.met_other_type)) {
+    asks_all_ = true;
+    take(std::vector<base::ByteView>(words_.begin(), words_.end()));
+    return;
+  }
   wish.is_new = false;
   go_on();
 }

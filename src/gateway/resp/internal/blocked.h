@@ -89,7 +89,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   };
 
   void wait();
-  void wait_again();
+  void on_vain_turn();
   void go_on();
   void look();
   void on_looked(base::ByteView results);
@@ -116,6 +116,7 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   std::size_t held_bytes_ = 0;
   State state_ = State::idle;
   bool has_looked_ = false;
+  bool asks_all_ = false;            // in this turn, and not only the key that has called
   bool has_met_other_type_ = false;  // a key got one during the wait: it must not hide the others
   std::optional<Unblock> over_;      // it is not to wait any more
   base::Instant ends_at_ = base::Instant::never();

@@ -205,6 +205,9 @@ std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments wor
     return {};
   }
   const KeyPositions keys = key_positions(spec, words);
+  if (keys.first == 0 && has_keys(spec)) {
+    return {};  // their count is wrong, which the command will tell
+  }
   if (keys.first == 0) {
     return "ERR '" + std::string(spec.name) +
            (client_.database.is_cut() ? "' works in scripts in databases 0 to 15 only"
