@@ -108,6 +108,12 @@ def values_change_their_database(client):
                                                           4102444900]
 
 
+def a_value_larger_than_the_reads_that_may_wait(client):
+    size = client.call("SETRANGE", "m", 9 << 20, "x")
+    assert client.pipeline([("RENAME", "m", "z"), ("BITCOUNT", "z"), ("STRLEN", "z"),
+                            ("DEL", "m", "z")]) == ["OK", 4, size, 1]
+
+
 def flushall_spares_keyspaces_that_are_not_selected(client):
     def left_by_flushall(selected):
         for database in (3, RANGES, SLOTS):
@@ -150,6 +156,7 @@ def main():
             keys_of_other_types(nodes, client)
             a_split_parts_the_keys(nodes, client)
             values_change_their_database(client)
+            a_value_larger_than_the_reads_that_may_wait(client)
             flushall_spares_keyspaces_that_are_not_selected(client)
         a_client_that_is_not_told_of_its_own_writes_flushes(nodes[0])
     return 0

@@ -193,8 +193,9 @@ void Reads::fail_all(base::ErrorCode code) {
   }
 }
 
+// The last one may go beyond the bound: a view is as large as the writes that it tries.
 bool Reads::admit(Read& read) {
-  if (waiting_bytes_ + read.command.size() > env_.options.read_bytes_max) {
+  if (waiting_bytes_ >= env_.options.read_bytes_max) {
     ++env_.counters.refused;
     read.complete(base::fail(base::ErrorCode::busy, "reads of the shard"));
     return false;
