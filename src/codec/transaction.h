@@ -104,7 +104,8 @@ void write_refusal(const Refusal& refusal, ResultWriter& out);
 }
 // Its result and its effect do not depend on what is there, nor on the time.
 [[nodiscard]] constexpr bool is_blind(const Operation& operation) {
-  return operation.code == OpCode::set && operation.flags == 0 && operation.deadline_ms == 0;
+  return (operation.code == OpCode::set && operation.flags == 0 && operation.deadline_ms == 0) ||
+         operation.code == OpCode::put_value;
 }
 // Whether the command changes claims or decisions, judged by its first operation.
 [[nodiscard]] bool changes_claims(base::ByteView command);

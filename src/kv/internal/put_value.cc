@@ -9,6 +9,7 @@
 #include "kv/internal/whole_value.h"
 
 #include <optional>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
@@ -48,9 +49,6 @@ class CollectionBuilder {
     LiveMembers members(keys_, whole_.type);
     OSTRAKA_TRY(members.edit(keyspace_, key_));
     for (const auto& [name, value, deadline_ms] : whole_.elements) {
-      if (keys_.state().expired(deadline_ms)) {
-        continue;
-      }
       OSTRAKA_ASSIGN(const bool is_new, members.add(name, value));
       if (is_new && deadline_ms != 0) {
         OSTRAKA_TRY(members.set_deadline(name, 0, deadline_ms));
@@ -129,23 +127,27 @@ base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model:
   }
   out.ok();
   OSTRAKA_ASSIGN(Slot* const slot, keys.edit(operation.keyspace, operation.key));
-  if (keys.is_live(*slot)) {
+  if (slot->present) {
     keys.remove(*slot);
   }
-  if (!whole.has_value() || keys.state().expired(whole->deadline_ms)) {
+  if (!whole.has_value()) {
     return {};
   }
+  // Before all deadlines: so it does the same at any time, and a transaction need not try it.
+  base::WallTime& log_time = keys.state().applied.log_time;
+  const base::WallTime present = std::exchange(log_time, base::WallTime());
+  base::Status status;
   if (whole->type == codec::DataType::string) {
     keys.begin_string(*slot);
     slot->value.assign(whole->elements.front().value);
-    keys.written(*slot, index, whole->deadline_ms);
-    return {};
+  } else {
+    status = CollectionBuilder(keys, operation, index, *whole).build();
   }
-  OSTRAKA_TRY(CollectionBuilder(keys, operation, index, *whole).build());
-  if (whole->deadline_ms != 0 && keys.is_live(*slot)) {
+  if (whole->type == codec::DataType::string || (whole->deadline_ms != 0 && keys.is_live(*slot))) {
     keys.written(*slot, index, whole->deadline_ms);
   }
-  return {};
+  log_time = present;
+  return status;
 }
 
 }  // namespace ostraka::kv

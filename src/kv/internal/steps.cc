@@ -33,6 +33,11 @@ bool can_be_committed(const codec::Operation& operation) {
          (codec::is_about_many(operation.code) && !codec::is_step(operation.code));
 }
 
+bool needs_no_trial(const codec::Operation& operation) {
+  return codec::is_blind(operation) || codec::is_guard(operation.code) ||
+         operation.code == OpCode::remove_expired;
+}
+
 bool names_claim(const codec::Operation& operation) {
   return operation.value.size() == codec::kTransactionIdBytes;
 }
@@ -234,7 +239,7 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
   const base::WallTime present = state_.applied.log_time;
   base::WallTime time = present;
   std::optional<Overlay> overlay;
-  if (!std::ranges::all_of(operations, codec::is_blind)) {
+  if (!std::ranges::all_of(operations, needs_no_trial)) {
     overlay.emplace(state_);
   }
   std::string result;
@@ -253,8 +258,10 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
       const std::size_t before = state_.pending.entry_bytes();
       OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kTriedVersion, one));
       more_bytes = state_.pending.entry_bytes() - before;
+    } else if (operation.code == OpCode::remove_expired) {
+      one.integer(0);  // nobody asks: it only clears the way for the others
     } else {
-      one.ok();
+      codec::is_guard(operation.code) ? one.nil() : one.ok();
     }
     out.raw(result);
     if (codec::has_no_key(operation.code)) {
