@@ -114,6 +114,15 @@ def a_value_larger_than_the_reads_that_may_wait(client):
                             ("DEL", "m", "z")]) == ["OK", 4, size, 1]
 
 
+def sets_too_large_to_be_combined(client):
+    for key in ("m", "z"):
+        client.pipeline([("SADD", key, *range(first, first + 10_001))
+                         for first in range(0, 100_010, 10_001)])
+    refusal, stored, _ = client.pipeline([("SUNIONSTORE", "a", "m", "z"), ("EXISTS", "a"),
+                                          ("DEL", "m", "z")])
+    assert "more elements than one command may look at" in str(refusal) and stored == 0, refusal
+
+
 def flushall_spares_keyspaces_that_are_not_selected(client):
     def left_by_flushall(selected):
         for database in (3, RANGES, SLOTS):
@@ -157,6 +166,7 @@ def main():
             a_split_parts_the_keys(nodes, client)
             values_change_their_database(client)
             a_value_larger_than_the_reads_that_may_wait(client)
+            sets_too_large_to_be_combined(client)
             flushall_spares_keyspaces_that_are_not_selected(client)
         a_client_that_is_not_told_of_its_own_writes_flushes(nodes[0])
     return 0

@@ -3,6 +3,7 @@
 #include "router/internal/apart_run.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace ostraka::router {
@@ -10,6 +11,9 @@ namespace {
 
 // Of all sources of one operation: they are in one command.
 constexpr std::size_t kSourceBytesMax = std::size_t{96} << 20;
+// Of all sources of a union, intersection or difference. They are built anew on the reactor, which
+// takes about as long as one shard does with five times as many.
+constexpr std::int64_t kCombinedElementsMax = 200'000;
 
 // An empty value removes the key. The operation that it is part of names its event.
 codec::Operation putting(const codec::Operation& whole, model::KeyspaceId keyspace,
@@ -157,6 +161,20 @@ void combine_values(ApartRun& run, const ApartRun::Results& values) {
   run.compute(steps, store_computed);
 }
 
+// Behind the values of the sources come their sizes, if they are collections.
+void combine_unless_large(ApartRun& run, const ApartRun::Results& seen) {
+  const auto sizes = seen.begin() + std::ssize(sources_of(run));
+  std::int64_t elements = 0;
+  for (const std::string& size : std::ranges::subrange(sizes, seen.end())) {
+    elements += has_failed(size) ? 0 : first_value(size).integer;
+  }
+  if (elements > kCombinedElementsMax) {
+    run.refuse(codec::Failure::too_many_elements);
+  } else {
+    combine_values(run, {seen.begin(), sizes});
+  }
+}
+
 }  // namespace
 
 void transfer_apart(ApartRun& run) {
@@ -193,7 +211,18 @@ void combine_apart(ApartRun& run) {
                      .flags = types_of_sources(run.operation.code),
                      .key = key});
   }
-  run.perform(looks, combine_values);
+  for (const codec::DataType type : {codec::DataType::set, codec::DataType::sorted_set}) {
+    if ((types_of_sources(run.operation.code) & (1U << static_cast<unsigned>(type))) == 0) {
+      continue;
+    }
+    for (const base::ByteView key : sources_of(run)) {
+      looks.push_back({.code = codec::OpCode::element_count,
+                       .keyspace = run.operation.keyspace,
+                       .flags = codec::flags_for(type),
+                       .key = key});
+    }
+  }
+  run.perform(looks, combine_unless_large);
 }
 
 }  // namespace ostraka::router
