@@ -12,9 +12,13 @@ namespace {
 
 constexpr base::Duration kQuietRetry = base::Duration::milliseconds(20);
 
+// Its state may be there: the log of a slot engine begins behind that without a first promise.
+bool has_written_nothing(const protocol::Recovered& recovered) {
+  return recovered.entries.empty() && recovered.hard_state == protocol::HardState{};
+}
+
 bool has_nothing(const protocol::Recovered& recovered) {
-  return recovered.snapshot.index.is_none() && recovered.entries.empty() &&
-         recovered.hard_state == protocol::HardState{};
+  return recovered.snapshot.index.is_none() && has_written_nothing(recovered);
 }
 
 }  // namespace
@@ -256,7 +260,7 @@ store::ProtocolFactory Observer::factory() {
     Group& group = this->group(parts.shard);
     const bool was_deleted = group.closed.erase(parts.self) != 0;
     const bool was_never_durable =
-        group.unwritten.erase(parts.self) != 0 && has_nothing(parts.recovered);
+        group.unwritten.erase(parts.self) != 0 && has_written_nothing(parts.recovered);
     if (was_deleted || was_never_durable) {
       group.invariants->observe_wiped(parts.self);
       group.has_data.erase(parts.self);
