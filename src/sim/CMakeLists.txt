@@ -62,6 +62,15 @@ set(scenario_names
     s1_paxos_gaps
     s25_split
     s25_split_power
+    s27_bank
+    s27_clocks
+    s27_coordinator
+    s27_flush
+    s27_full_disks
+    s27_mixed
+    s27_paused
+    s27_pipelines
+    s27_reserve
     s2_vote_damaged
     s2_vote_power
     s32_controllers
@@ -139,6 +148,8 @@ ostraka_module(
     client.cc
     engines.cc
     faults.cc
+    internal/append_workload.cc
+    internal/bank_workload.cc
     internal/bulk_workload.cc
     internal/compound_faults.cc
     internal/element_workload.cc
@@ -151,10 +162,13 @@ ostraka_module(
     internal/group_workload.cc
     internal/queue_workload.cc
     internal/recorded_workload.cc
+    internal/rival_workload.cc
     internal/rotten_engine.cc
     internal/scripted_workload.cc
     internal/shard_faults.cc
+    internal/spread_workload.cc
     internal/topologies.cc
+    internal/twin_workload.cc
     internal/walk_workload.cc
     machine.cc
     message_control.cc
@@ -193,6 +207,8 @@ ostraka_module(
     workload.h
     world.h
   INTERNAL_HEADERS
+    internal/append_workload.h
+    internal/bank_workload.h
     internal/bulk_workload.h
     internal/client_workload.h
     internal/compound_faults.h
@@ -207,10 +223,13 @@ ostraka_module(
     internal/group_workload.h
     internal/queue_workload.h
     internal/recorded_workload.h
+    internal/rival_workload.h
     internal/rotten_engine.h
     internal/scripted_workload.h
     internal/shard_faults.h
+    internal/spread_workload.h
     internal/topologies.h
+    internal/twin_workload.h
     internal/walk_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core

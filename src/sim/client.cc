@@ -59,6 +59,7 @@ std::size_t parse_reply(base::ByteView bytes, Reply& reply) {
         return 0;
       }
       length += more;
+      reply.parts.push_back(item);
       if (item.type == '*') {
         std::ranges::move(item.items, std::back_inserter(reply.items));
       } else {

@@ -24,6 +24,7 @@ struct Reply {
   char type = '_';                      // RESP2 type of an ok reply: + : $ * and '_' for nil
   std::string text;                     // its value, or the error
   std::vector<std::string> items = {};  // of an array; those of arrays in it, too
+  std::vector<Reply> parts = {};        // of an array, as they are
 };
 
 class Client final : public port::StreamHandler {
@@ -37,6 +38,8 @@ class Client final : public port::StreamHandler {
   void send(const std::vector<std::string>& command, OnReply on_reply);
   [[nodiscard]] std::size_t in_flight() const { return waiting_.size(); }
   [[nodiscard]] bool is_connected() const { return stream_ != nullptr && !selecting_; }
+  // Another number with each new one.
+  [[nodiscard]] std::uint64_t connection() const { return attempt_; }
   // Goes to another node now.
   void reconnect();
   // The next connections go to this node only; empty = any.

@@ -171,6 +171,22 @@ void undo_later(World& world, const Words& undo, std::int64_t after_ms) {
                              [&world, undo] { static_cast<void>(carry_out(world, undo)); });
 }
 
+// after NODE EVENTS FAULT…
+base::Status strike_after_events(World& world, const Words& words) {
+  const std::int64_t events = number_at(words, 2, 0);
+  if (words.size() < 4 || events < 1 || resolve(world, words[1]).size() != 1) {
+    return base::fail(base::ErrorCode::invalid_argument, "'after' whose event, and then what?");
+  }
+  world.after_events(resolve(world, words[1]).front(), static_cast<std::uint64_t>(events),
+                     [&world, fault = Words(words.begin() + 3, words.end())] {
+                       world.mark("struck");
+                       if (const base::Status done = carry_out(world, fault); !done.has_value()) {
+                         world.fail("the scenario is wrong: " + done.error().context);
+                       }
+                     });
+  return {};
+}
+
 // Faults without a machine of their own.
 bool strike_compound(World& world, const std::string& kind) {
   if (kind == "lose_replies") {
@@ -182,7 +198,7 @@ bool strike_compound(World& world, const std::string& kind) {
   } else if (kind == "unknown_entry") {
     internal::propose_unknown_entry(world);
   } else if (kind == "shard_split" || kind == "shard_merge" || kind == "shard_drain" ||
-             kind == "shard_hand") {
+             kind == "shard_hand" || kind == "shard_split_inside") {
     internal::strike_shards(world, kind);
   } else {
     return false;
@@ -263,6 +279,9 @@ base::Status carry_out(World& world, const std::vector<std::string>& words) {
   if (words[0] == "heal") {
     world.heal_all();
     return {};
+  }
+  if (words[0] == "after") {
+    return strike_after_events(world, words);
   }
   if (strike_compound(world, words[0])) {
     return {};

@@ -3,8 +3,11 @@
 #include "codec/position.h"
 #include "sim/world.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
+#include <limits>
 #include <vector>
 
 namespace ostraka::sim {
@@ -119,10 +122,50 @@ std::string Pieces::unsettled(model::ShardId shard, std::uint32_t copies, bool a
   return {};
 }
 
+kv::Unfinished Pieces::unfinished(const std::string& node, model::ShardId shard) {
+  constexpr std::size_t kListedMax = 100;
+  const auto end_of_time =
+      base::WallTime::from_milliseconds(std::numeric_limits<std::int64_t>::max());
+  replica::Replica* copy = replica(node, shard);
+  return copy == nullptr ? kv::Unfinished()
+                         : copy->state_machine().unfinished(end_of_time, kListedMax);
+}
+
+std::string Pieces::left_by_transactions() {
+  for (const std::string& name : world_.names()) {
+    node::Node* node = world_.machine(name).node();
+    if (node == nullptr || node->store() == nullptr) {
+      continue;
+    }
+    for (const model::ShardId shard : node->store()->shards()) {
+      if (shard != model::kHomeShard && !watch_.held().contains(shard)) {
+        continue;  // its neighbour has taken all of it, and the copy is only not deleted yet
+      }
+      if (const kv::Unfinished left = unfinished(name, shard); left.is_anything_left) {
+        return fmt::format(
+            "shard {} on {} has {} that claim keys, {} staged or sealed, and records of {} commits "
+            "and {} aborts{}",
+            shard.value(), name, left.lapsed.size(), left.staged.size(), left.committed.size(),
+            left.aborted.size(), picture_of(shard));
+      }
+    }
+  }
+  return {};
+}
+
+std::string Pieces::picture() {
+  std::string text;
+  for (const auto& [shard, bounds] : watch_.held()) {
+    text +=
+        fmt::format("\n  shard {} {}{}", shard.value(), interval_text(bounds), picture_of(shard));
+  }
+  return text;
+}
+
 std::string Pieces::picture_of(model::ShardId shard) {
   std::string text;
   for (const std::string& name : world_.names()) {
-    const replica::Replica* copy = replica(name, shard);
+    replica::Replica* copy = replica(name, shard);
     if (copy == nullptr) {
       continue;
     }
@@ -131,7 +174,7 @@ std::string Pieces::picture_of(model::ShardId shard) {
             std::to_string(status.term.value()) + ", applied " +
             std::to_string(copy->applied().value()) + " of " +
             std::to_string(status.last_index.value()) + (copy->asleep() ? ", asleep" : "") +
-            ", voters";
+            (copy->state_machine().freeze().has_value() ? ", frozen" : "") + ", voters";
     for (const model::Member& voter : copy->protocol().configuration().voters) {
       text += " " + std::to_string(voter.id.value());
     }

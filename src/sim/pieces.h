@@ -4,6 +4,7 @@
 // Threads: one. Ownership: the world outlives it.
 #pragma once
 
+#include "kv/unfinished.h"
 #include "model/ids.h"
 #include "model/shard.h"
 #include "sim/observer.h"
@@ -35,6 +36,13 @@ class Pieces {
   // What is not as it has to be, in a few words; empty: nothing. Each has its copies, nobody else
   // has one, and every key is held; at rest all copies agree as well.
   [[nodiscard]] std::string unsettled(bool at_rest);
+
+  // Of each shard every copy, on a line of its own.
+  [[nodiscard]] std::string picture();
+  // All that transactions have in this copy, overdue or not; nothing when there is no such copy.
+  [[nodiscard]] kv::Unfinished unfinished(const std::string& node, model::ShardId shard);
+  // What they have left in some replica, of the home shard too; empty: nothing.
+  [[nodiscard]] std::string left_by_transactions();
 
   // By the number that clients select; none while no node knows it.
   [[nodiscard]] std::optional<model::KeyspaceId> keyspace(std::uint32_t database);

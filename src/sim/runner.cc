@@ -232,11 +232,16 @@ class Run {
     for (const std::string& name : world_.names()) {
       if (node::Node* node = world_.machine(name).node(); node != nullptr) {
         const router::RouterCounters counters = node->router()->status().counters;
-        if (counters.resends != 0) {
-          result.marks["resent"] += counters.resends;
-        }
-        if (counters.expired_retries != 0) {
-          result.marks["session_expired_in_retry"] += counters.expired_retries;
+        for (const auto& [mark, count] :
+             {std::pair("resent", counters.resends),
+              std::pair("session_expired_in_retry", counters.expired_retries),
+              std::pair("transaction_over_shards", counters.transactions),
+              std::pair("transaction_conflict", counters.conflicts),
+              std::pair("turned_away", counters.turned_away),
+              std::pair("settled_by_leader", counters.settled)}) {
+          if (count != 0) {
+            result.marks[mark] += count;
+          }
         }
       }
     }
@@ -253,6 +258,10 @@ class Run {
     result.marks = world_.marks();
     if (const std::uint64_t installed = world_.observer().snapshots_installed(); installed != 0) {
       result.marks["snapshot_installed"] = installed;
+    }
+    const ShardWatch& shards = world_.pieces().watch();
+    if (shards.count() > shards.held().size()) {
+      result.marks["merged"] = shards.count() - shards.held().size();
     }
     mark_counters(result);
     if (recording_) {

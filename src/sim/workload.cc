@@ -1,5 +1,7 @@
 #include "sim/workload.h"
 
+#include "sim/internal/append_workload.h"
+#include "sim/internal/bank_workload.h"
 #include "sim/internal/bulk_workload.h"
 #include "sim/internal/element_workload.h"
 #include "sim/internal/expiry_workload.h"
@@ -8,10 +10,14 @@
 #include "sim/internal/pipeline_workload.h"
 #include "sim/internal/queue_workload.h"
 #include "sim/internal/recorded_workload.h"
+#include "sim/internal/rival_workload.h"
 #include "sim/internal/scripted_workload.h"
+#include "sim/internal/twin_workload.h"
 #include "sim/internal/walk_workload.h"
 
+#include <algorithm>
 #include <charconv>
+#include <sstream>
 
 namespace ostraka::sim {
 
@@ -97,6 +103,68 @@ internal::FloodOptions flood_options(Parameters& rest) {
   return options;
 }
 
+// "17,18,0". What is not understood stays, as with take_number().
+std::vector<std::uint32_t> take_databases(Parameters& rest) {
+  const auto found = rest.find("databases");
+  if (found == rest.end()) {
+    return {0};
+  }
+  std::vector<std::uint32_t> databases;
+  std::istringstream list(found->second);
+  for (std::string word; std::getline(list, word, ',');) {
+    Parameters one{{"database", word}};
+    databases.push_back(take_count(one, "database", 0));
+    if (!one.empty()) {
+      return {0};
+    }
+  }
+  if (databases.empty()) {
+    return {0};
+  }
+  rest.erase(found);
+  return databases;
+}
+
+internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
+                                       std::vector<std::uint32_t> databases) {
+  internal::SpreadOptions options;
+  options.clients = std::max(1U, take_count(rest, "clients", options.clients));
+  options.keys = std::max(2U, take_count(rest, "keys", keys));
+  options.databases = std::move(databases);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  options.is_strict = take_number(rest, "strict", 0) != 0;
+  return options;
+}
+
+std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& name,
+                                               Parameters& rest) {
+  if (name == "bank") {
+    return std::make_unique<internal::BankWorkload>(world,
+                                                    spread_options(rest, 20, take_databases(rest)));
+  }
+  if (name == "appends") {
+    const std::uint32_t scripts_percent = take_count(rest, "scripts_percent", 0);
+    return std::make_unique<internal::AppendWorkload>(
+        world, spread_options(rest, 6, take_databases(rest)), scripts_percent);
+  }
+  if (name == "twins") {
+    const std::uint32_t flush_one_in = take_count(rest, "flush_one_in", 0);
+    return std::make_unique<internal::TwinWorkload>(
+        world, spread_options(rest, 10, {take_count(rest, "database", 0)}), flush_one_in);
+  }
+  if (name == "rivals") {
+    internal::SpreadOptions options = spread_options(rest, 3, take_databases(rest));
+    const std::uint32_t depth = std::max(1U, take_count(rest, "depth", 16));
+    // The flush of another, or one that is done late, would fit no order.
+    const bool may_flush =
+        options.is_strict && options.clients <= 2 && options.databases.size() == 1;
+    const std::uint32_t flush_one_in = may_flush ? take_count(rest, "flush_one_in", 0) : 0;
+    return std::make_unique<internal::RivalWorkload>(world, std::move(options), depth,
+                                                     flush_one_in);
+  }
+  return nullptr;
+}
+
 std::unique_ptr<Workload> make_known(World& world, const std::string& name, Parameters& rest) {
   if (name == "registers" || name == "counters") {
     return std::make_unique<internal::RecordedWorkload>(world, recorded_options(name, rest));
@@ -156,7 +224,7 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     options.late_ms = take_number(rest, "late_ms", options.late_ms);
     return std::make_unique<internal::ExpiryWorkload>(world, options);
   }
-  return nullptr;
+  return make_of_transactions(world, name, rest);
 }
 
 }  // namespace

@@ -150,6 +150,12 @@ void World::before_event(sim_ports::OwnerId owner, const char* what) {
     const std::string name = owner_name(owner);
     planted_.emplace(machines_.contains(name) ? bug_of(name) : bug_);
   }
+  for (Countdown& countdown : countdowns_) {
+    if (machine(countdown.machine).owner() == owner && --countdown.events == 0) {
+      scheduler_.schedule(now(), sim_ports::OwnerId{}, std::move(countdown.then));
+    }
+  }
+  std::erase_if(countdowns_, [](const Countdown& each) { return each.events == 0; });
   if (trace_) {
     trace_(std::to_string(now().as_nanoseconds() / 1000) + " " + owner_name(owner) + " " + what);
   }
@@ -320,6 +326,11 @@ void World::lose_power_at_event(const std::string& name, std::uint64_t event) {
   doomed_.insert(name);
 }
 
+void World::after_events(const std::string& name, std::uint64_t events,
+                         std::function<void()> then) {
+  countdowns_.push_back({.machine = name, .events = events, .then = std::move(then)});
+}
+
 void World::end_doomed() {
   std::erase_if(doomed_, [this](const std::string& name) {
     const bool dead = machine(name).disk().is_dead();
@@ -401,6 +412,7 @@ std::string World::leader() {
 }
 
 void World::end_faults() {
+  countdowns_.clear();
   heal_all();
   fabric_.options().late_one_in = 0;
   fabric_.options().corrupt_one_in = 0;
@@ -552,6 +564,9 @@ void World::check_quiet_end() {
   }
   if (const std::string unsettled = pieces_.unsettled(/*at_rest=*/true); !unsettled.empty()) {
     fail("at the quiet end " + unsettled);
+  }
+  if (const std::string left = pieces_.left_by_transactions(); !left.empty()) {
+    fail("I-X7: at the quiet end " + left);
   }
 }
 

@@ -99,6 +99,8 @@ class World {
   void crash(const std::string& name, CrashKind kind);
   // Power loss in place of the disk's `event`-th event from now (1 = the next).
   void lose_power_at_event(const std::string& name, std::uint64_t event);
+  // Does `then` when the machine's process has had so many more events, of any kind.
+  void after_events(const std::string& name, std::uint64_t events, std::function<void()> then);
   // Power loss, and the disk is replaced by an empty one.
   void wipe(const std::string& name);
   // Its process ends and is never started again, as a removed member's should.
@@ -175,6 +177,12 @@ class World {
   std::set<std::string> may_refuse_;
   std::set<std::string> first_release_;  // whose program it is
   std::set<std::string> doomed_;         // lose power at an event of their disk
+  struct Countdown {
+    std::string machine;
+    std::uint64_t events = 0;
+    std::function<void()> then;
+  };
+  std::vector<Countdown> countdowns_;
   std::map<std::string, std::string> refusals_;
   std::map<std::string, std::uint64_t> marks_;
   std::map<std::string, std::uint32_t> workloads_;

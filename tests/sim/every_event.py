@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
-"""Power fails at every disk event of a split and of a move, on each node in turn.
+"""Power fails at every disk event of a split and of a move, on each node in turn; and each node
+dies, loses power, is paused and is cut off behind every event of a transaction over shards and of a
+flush.
 
 A run is fixed by its seed, and the same as any other of that seed until its crash. So the runs with
 a crash at event 1, 2, 3, … leave out no durable step, whatever clients write in between. They go on
 until the event lies behind the time in which a run without a crash has the change done and in
-its checkpoints. The last line is "N passed, N failed, N skipped".
+its checkpoints, or the transaction forgotten. The last line is "N passed, N failed, N skipped".
 """
 import argparse
 import concurrent.futures
+import functools
 import itertools
 import json
 import os
@@ -34,6 +37,15 @@ CHANGES = {
 }
 
 
+# The workload, and what its client c1 is asked for.
+TRANSACTIONS = {
+    "transaction": ("appends clients=1 keys=3 databases=17 think_ms=400", "write"),
+    "flush": ("twins clients=1 keys=6 database=17 think_ms=400", "remove"),
+}
+FAULTS = ("crash {} process", "crash {} power", "pause {} 2500", "isolate {}")
+FORGOTTEN_MS = 60  # from the beginning of an undisturbed transaction
+
+
 def scenario(change, steps):
     return "\n".join([
         "nodes 3", f"spares {change.spares}", "knobs small", "keyspace a 17 slots shards=1",
@@ -55,6 +67,22 @@ def with_crash(change, node, event):
         *(f"demand {each} within {REPAIR_MS}" for each in change.done)])
 
 
+def with_fault(name, node, fault, event):
+    """n1 is the coordinator, n2 leads the shard that decides, n3 the two others."""
+    workload, order = TRANSACTIONS[name]
+    steps = [
+        "elect n2", "await settled", "wait 1000", "hand 17 register0 n2", "hand 17 register3 n3",
+        "hand 17 register6 n3", "wait 100", "write c1 n1", "await ok c1", "wait 100",
+        f"after {node} {event} {fault.format(node)}", f"{order} c1 n1",
+        f"await marked struck > 0 within {FORGOTTEN_MS}",
+        "wait 7000",  # beyond the lease of a seal, and the patience of the client
+        f"read c1 {'n2' if node == 'n3' else 'n3'}",
+        "demand ok c1 within 1000"]  # while the node is still away
+    return "\n".join([
+        "nodes 3", "keyspace a 17 range split_at=register3,register6", f"workload {workload}",
+        *(f"step {step}" for step in steps), "run 10000", ""])
+
+
 def run(args, text):
     """The violation, or None when the event did not come; empty: all held."""
     with tempfile.NamedTemporaryFile("w", suffix=".scn") as file:
@@ -67,39 +95,46 @@ def run(args, text):
         return f"ended with {done.returncode}: {done.stderr}"
     result = json.loads(done.stdout)
     violation = result["violation"]
-    if "schedule not reached" in violation and "await down" in violation:
+    if "schedule not reached" in violation and (
+            "await down" in violation or "await marked" in violation):
         return None
     # Under a planted bug a schedule that is not reached is no violation.
     return violation or ("" if "schedule_reached" in result["marks"] else None)
 
 
-def crash_everywhere(args, name, node):
+def crash_everywhere(args, what, scenario_at):
     """(runs that passed, lines about what failed)."""
     for event in itertools.count(1):
-        text = with_crash(CHANGES[name], node, event)
+        text = scenario_at(event)
         violation = run(args, text)
         if violation is None and event > 1:
-            print(f"{name}: {node} lost power at each of its {event - 1} disk events", flush=True)
+            print(f"{what} at each of {event - 1} events", flush=True)
             return event - 1, []
         if violation != "":
-            what = violation or "none came"
-            return event - 1, [f"{name}, {node} at event {event}: {what}\n{text}"]
+            return event - 1, [f"{what} at event {event}: {violation or 'none came'}\n{text}"]
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("program", help="ostraka, or ostraka-lab")
-    parser.add_argument("--change", choices=CHANGES, help="this one only")
+    parser.add_argument("--change", choices=[*CHANGES, *TRANSACTIONS], help="this one only")
     parser.add_argument("--plant", metavar="BUG", help="to see it fail")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     args = parser.parse_args()
     passed, failures, targets = 0, [], []
-    for name in [args.change] if args.change else CHANGES:
+    for name in [args.change] if args.change else [*CHANGES, *TRANSACTIONS]:
+        if name in TRANSACTIONS:
+            targets += [(f"{name}: {fault.format(node)}",
+                         functools.partial(with_fault, name, node, fault))
+                        for node in ("n1", "n2", "n3") for fault in FAULTS]
+            continue
         change = CHANGES[name]
         violation = run(args, without_crash(change))
         if violation == "":
-            targets += [(name, f"n{i}") for i in range(1, 4 + change.spares)]
+            targets += [(f"{name}: n{i} loses power",
+                         functools.partial(with_crash, change, f"n{i}"))
+                        for i in range(1, 4 + change.spares)]
         else:
             failures.append(f"{name}, without a crash: {violation or 'not done in its time'}")
     with concurrent.futures.ThreadPoolExecutor(args.jobs) as pool:

@@ -1,5 +1,6 @@
 #include "sim/internal/shard_faults.h"
 
+#include "codec/position.h"
 #include "sim/operator.h"
 
 #include <algorithm>
@@ -24,6 +25,21 @@ void split(World& world, model::ShardId shard, const std::string& at, bool slots
                                R"({"shard":)" + std::to_string(shard.value()) + R"(,"at":)" +
                                    (slots ? at : '"' + at + '"') + "}",
                                [](const Operator::Answer&) {});
+}
+
+// At a place that it has, if one of some that are drawn is such.
+void split_inside(World& world, model::ShardId shard, const model::ShardBounds& bounds) {
+  constexpr int kDraws = 20;
+  const bool slots = bounds.partition == model::Partition::slots;
+  for (int draw = 0; draw < kDraws; ++draw) {
+    const auto number = static_cast<std::uint32_t>(world.prng().below(slots ? 16'384 : 10));
+    const std::string at = (slots ? "" : "register") + std::to_string(number);
+    const std::string position = slots ? codec::slot_begin(number) : at;
+    if (bounds.holds(position) && position != bounds.lower) {
+      split(world, shard, at, slots);
+      return;
+    }
+  }
 }
 
 // With the one behind it; refused when there is none.
@@ -72,6 +88,9 @@ base::Status order(World& world, const std::vector<std::string>& words) {
   }
   const std::uint32_t database = number_of(words[1]);
   const model::ShardId shard = world.pieces().shard_at(database, words[2]);
+  if (shard.is_none() && !world.pieces().shards_of(database).empty()) {
+    return {};  // a shard has just given it away, and its child has not been seen yet
+  }
   if (shard.is_none()) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "no shard has '" + words[2] + "' of database " + words[1]);
@@ -105,6 +124,8 @@ void strike_shards(World& world, const std::string& kind) {
     hand(world, shard, node);
   } else if (kind == "shard_merge") {
     merge(world, shard);
+  } else if (held.size() < kShardsMax && kind == "shard_split_inside") {
+    split_inside(world, shard, bounds);
   } else if (held.size() < kShardsMax) {
     const bool slots = bounds.partition == model::Partition::slots;
     const std::string at =

@@ -19,7 +19,8 @@ namespace ostraka::sim::internal {
 [[nodiscard]] bool is_shard_fault(const std::string& word);
 // Nobody waits for the answer. Errors: invalid_argument.
 [[nodiscard]] base::Status order(World& world, const std::vector<std::string>& words);
-// One of shard_split, shard_merge, shard_drain, shard_hand, as the world's generator draws it.
+// One of shard_split (mostly refused: the place is drawn apart from the shard), shard_split_inside,
+// shard_merge, shard_drain, shard_hand, as the world's generator draws it.
 void strike_shards(World& world, const std::string& kind);
 
 }  // namespace ostraka::sim::internal

@@ -1,0 +1,258 @@
+#include "sim/internal/spread_workload.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::sim::internal {
+namespace {
+
+// Clients stop when all faults have been over for twice as long.
+constexpr base::Duration kWrittenWithin = base::Duration::seconds(4);
+
+// No fault excuses these.
+bool is_refused_for_good(const Reply& reply) {
+  // The time of a script also passes while it waits for a shard.
+  if (reply.text.starts_with("ERR the script was ended, and nothing of it was done")) {
+    return false;
+  }
+  return reply.text.starts_with("ERR") || reply.text.starts_with("CROSSSLOT") ||
+         reply.text.starts_with("EXECABORT") || reply.text.starts_with("WRONGTYPE");
+}
+
+OrderState order_state_after(Outcome outcome) {
+  if (outcome == Outcome::ok) {
+    return OrderState::ok;
+  }
+  return outcome == Outcome::failed ? OrderState::failed : OrderState::unknown;
+}
+
+}  // namespace
+
+SpreadWorkload::SpreadWorkload(World& world, std::string kind, SpreadOptions options)
+    : ClientWorkload(world, std::move(kind)),
+      options_(std::move(options)),
+      lanes_(options_.clients + 1) {
+  for (std::size_t i = 0; i < lanes_.size(); ++i) {
+    lanes_[i].client =
+        std::make_unique<Client>(world, key_of_its_own(std::to_string(i + 1)), prng_.next());
+  }
+}
+
+void SpreadWorkload::start() {
+  for (std::size_t i = 0; i < options_.clients; ++i) {
+    next(i);
+  }
+}
+
+void SpreadWorkload::stop() {
+  ClientWorkload::stop();
+  stopped_at_ = world_.now();
+}
+
+void SpreadWorkload::read_final_state() {
+  is_final_ = true;
+  when_ready(0, [this] { read_all(0); });
+}
+
+bool SpreadWorkload::order(std::size_t client, OrderKind kind, const std::string& node) {
+  if (client != 1) {
+    return false;
+  }
+  const std::size_t at = options_.clients;
+  if (order_state_ == OrderState::open) {
+    return true;  // where steps come late; the one before goes on
+  }
+  if (std::exchange(ordered_node_, node) != node) {
+    lanes_[at].client->prefer(node);
+    lanes_[at].client->reconnect();
+  }
+  order_state_ = OrderState::open;
+  when_ready(at, [this, at, kind] { obey(at, kind); });
+  return true;
+}
+
+OrderState SpreadWorkload::order_state(std::size_t client) const {
+  return client == 1 ? order_state_ : OrderState::none;
+}
+
+std::string SpreadWorkload::judge() {
+  return writes_ok_ != 0 && written_at_ + kWrittenWithin >= stopped_at_
+             ? std::string()
+             : "I-X7: " + key_of_its_own(": no transaction committed after all faults had ended");
+}
+
+SpreadWorkload::Key SpreadWorkload::key_at(std::size_t place, const std::string& suffix) const {
+  return {.database = options_.databases[place % options_.databases.size()],
+          .name = fmt::format("register{}.{}{}", place * 10 / options_.keys,
+                              key_of_its_own(std::to_string(place)), suffix)};
+}
+
+std::size_t SpreadWorkload::other_than(std::size_t place) {
+  return (place + 1 + prng_.below(options_.keys - 1)) % options_.keys;
+}
+
+void SpreadWorkload::count_write(const Reply& reply) {
+  if (reply.outcome == Outcome::ok && reply.type != '_') {
+    ++writes_ok_;
+    written_at_ = world_.now();
+  } else if (reply.outcome == Outcome::unknown) {
+    world_.mark("transaction_unknown");
+  }
+}
+
+void SpreadWorkload::next(std::size_t at) {
+  if (at == options_.clients) {
+    order_state_ = last_of_ordered_;
+    return;
+  }
+  after_thinking(client(at), options_.think_ms_max,
+                 [this, at] { when_ready(at, [this, at] { act(at); }); });
+}
+
+bool SpreadWorkload::is_connected(std::size_t at) const {
+  const Lane& lane = lanes_[at];
+  return lane.client->is_connected() && lane.connection == lane.client->connection();
+}
+
+// A node that has just started may refuse a SELECT, and would do what follows in another database.
+void SpreadWorkload::when_ready(std::size_t at, port::Closure then) {
+  if (is_connected(at)) {
+    then();
+    return;
+  }
+  const auto are_known = std::make_shared<bool>(true);
+  for (const std::uint32_t database : options_.databases) {
+    send(at, {"SELECT", std::to_string(database)}, [are_known](const Reply& reply) {
+      *are_known = *are_known && reply.outcome == Outcome::ok;
+    });
+  }
+  send(at, {"SELECT", "0"},
+       [this, at, are_known, go = std::move(then)](const Reply& reply) mutable {
+         if (!*are_known || reply.outcome != Outcome::ok) {
+           last_of_ordered_ = at == options_.clients ? OrderState::failed : last_of_ordered_;
+           next(at);
+           return;
+         }
+         lanes_[at].connection = client(at).connection();
+         lanes_[at].selected = 0;
+         go();
+       });
+}
+
+void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
+                          Client::OnReply then) {
+  ++open_;
+  client(at).send(
+      words, [this, at, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
+        --open_;
+        const bool may_fail = !options_.is_strict && !is_final_ && !is_refused_for_good(reply);
+        if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {
+          world_.fail(key_of_its_own(
+              fmt::format(": {} ended with '{}'{}", name, reply.text, world_.pieces().picture())));
+        }
+        for (const Reply& part : reply.parts) {
+          if (part.outcome != Outcome::ok) {
+            world_.fail(key_of_its_own(fmt::format(": a part of {} is '{}'", name, part.text)));
+          }
+        }
+        if (at == options_.clients) {
+          last_of_ordered_ = order_state_after(reply.outcome);
+        }
+        if (go) {
+          go(reply);
+        }
+      });
+}
+
+bool SpreadWorkload::select(std::size_t at, std::uint32_t database) {
+  if (std::exchange(lanes_[at].selected, database) == database) {
+    return false;
+  }
+  send(at, {"SELECT", std::to_string(database)}, {});
+  return true;
+}
+
+void SpreadWorkload::ask(std::size_t at, const Command& command, Client::OnReply then) {
+  select(at, command.database);
+  send(at, command.words, [this, go = std::move(then)](const Reply& reply) mutable {
+    ok_ += reply.outcome == Outcome::ok ? 1 : 0;
+    go(reply);
+  });
+}
+
+void SpreadWorkload::exec(std::size_t at, const std::vector<Command>& commands,
+                          Client::OnReply then) {
+  const std::uint32_t first = commands.front().database;
+  select(at, first);
+  send(at, {"MULTI"}, {});
+  std::vector<std::size_t> places;  // of the commands among what is queued
+  std::size_t queued = 0;
+  for (const Command& command : commands) {
+    queued += select(at, command.database) ? 1 : 0;
+    places.push_back(queued++);
+    send(at, command.words, {});
+  }
+  select(at, first);  // so it does not matter whether the others are carried out
+  send(at, {"EXEC"}, [this, places, go = std::move(then)](const Reply& reply) mutable {
+    Reply own{.outcome = reply.outcome, .type = reply.type, .text = reply.text};
+    if (reply.type == '*') {
+      ++ok_;
+      for (const std::size_t place : places) {
+        own.parts.push_back(reply.parts.at(place));
+      }
+    }
+    go(own);
+  });
+}
+
+void SpreadWorkload::get_all(std::size_t at, const std::vector<Key>& keys, Client::OnReply then) {
+  Command mget{.database = keys.front().database, .words = {"MGET"}};
+  std::vector<Command> gets;
+  for (const Key& key : keys) {
+    gets.push_back({.database = key.database, .words = {"GET", key.name}});
+    if (key.database == mget.database) {
+      mget.words.push_back(key.name);
+    }
+  }
+  if (mget.words.size() > keys.size() && prng_.chance(1, 2)) {
+    ask(at, mget, std::move(then));
+  } else {
+    exec(at, gets, std::move(then));
+  }
+}
+
+void SpreadWorkload::exec_watching(std::size_t at, const std::vector<Command>& looks, Decide decide,
+                                   Client::OnReply then) {
+  struct Watching {
+    Decide decide;
+    Client::OnReply then;
+    std::vector<Reply> seen = {};
+    bool has_failed = false;
+  };
+  const auto watching = std::make_shared<Watching>(std::move(decide), std::move(then));
+  const auto note = [watching](const Reply& reply) {
+    watching->has_failed = watching->has_failed || reply.outcome != Outcome::ok;
+  };
+  for (const Command& look : looks) {
+    ask(at, {.database = look.database, .words = {"WATCH", look.words.at(1)}}, note);
+    ask(at, look, [this, at, watching, note, count = looks.size()](const Reply& reply) {
+      note(reply);
+      watching->seen.push_back(reply);
+      if (watching->seen.size() < count) {
+        return;
+      }
+      if (!watching->has_failed) {
+        exec(at, watching->decide(watching->seen), std::move(watching->then));
+        return;
+      }
+      if (is_connected(at)) {
+        send(at, {"UNWATCH"}, {});
+      }
+      watching->then(Reply{.outcome = Outcome::failed, .type = '-', .text = "it was not sent"});
+    });
+  }
+}
+
+}  // namespace ostraka::sim::internal
