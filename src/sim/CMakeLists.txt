@@ -126,20 +126,24 @@ const std::vector<std::pair<std::string, std::string_view>>& builtin_scenarios()
 }  // namespace ostraka::sim
 ")
 
-# And the page of the lesson on shards.
-set(page ${CMAKE_SOURCE_DIR}/docs/lab/shards.md)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
-file(READ ${page} text)
-set(generated_page ${CMAKE_CURRENT_BINARY_DIR}/shard_lesson_page.cc)
-file(CONFIGURE OUTPUT ${generated_page} @ONLY CONTENT "// Generated from docs/lab/shards.md.
-#include \"sim/shard_lesson.h\"
+# And the pages of the lessons: docs/lab/NAMEs.md of NAME_lesson.h.
+set(generated_pages "")
+foreach(lesson IN ITEMS shard transaction)
+  set(page ${CMAKE_SOURCE_DIR}/docs/lab/${lesson}s.md)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${page})
+  file(READ ${page} text)
+  set(generated_page ${CMAKE_CURRENT_BINARY_DIR}/${lesson}_lesson_page.cc)
+  list(APPEND generated_pages ${generated_page})
+  file(CONFIGURE OUTPUT ${generated_page} @ONLY CONTENT "// Generated from docs/lab/@lesson@s.md.
+#include \"sim/@lesson@_lesson.h\"
 
 namespace ostraka::sim {
 
-std::string_view shard_lesson_page() { return R\"page(@text@)page\"; }
+std::string_view @lesson@_lesson_page() { return R\"page(@text@)page\"; }
 
 }  // namespace ostraka::sim
 ")
+endforeach()
 
 ostraka_module(
   NAME sim
@@ -157,6 +161,7 @@ ostraka_module(
     internal/fault_pairs.cc
     internal/flood_workload.cc
     internal/lesson_record.cc
+    internal/lesson_stage.cc
     internal/log_damage.cc
     internal/pipeline_workload.cc
     internal/group_workload.cc
@@ -184,6 +189,7 @@ ostraka_module(
     shard_lesson.cc
     shard_watch.cc
     step.cc
+    transaction_lesson.cc
     workload.cc
     world.cc
   HEADERS
@@ -204,6 +210,7 @@ ostraka_module(
     shard_lesson.h
     shard_watch.h
     step.h
+    transaction_lesson.h
     workload.h
     world.h
   INTERNAL_HEADERS
@@ -218,6 +225,7 @@ ostraka_module(
     internal/flood_workload.h
     internal/key_ledger.h
     internal/lesson_record.h
+    internal/lesson_stage.h
     internal/log_damage.h
     internal/pipeline_workload.h
     internal/group_workload.h
@@ -241,9 +249,10 @@ ostraka_module(
     shard_lesson_test.cc
     shard_watch_test.cc
     step_test.cc
+    transaction_lesson_test.cc
   TEST_DEPS lab/testing
   FUZZ scenario_fuzz.cc)
-target_sources(ostraka_sim PRIVATE ${generated} ${generated_page})
+target_sources(ostraka_sim PRIVATE ${generated} ${generated_pages})
 
 # The fixed workload of tools/cost.py; with the allocator of the C library, as callgrind knows it.
 ostraka_binary(NAME ostraka_cost MODULE sim SOURCES cost.cc)

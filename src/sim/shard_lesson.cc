@@ -1,14 +1,13 @@
 #include "sim/shard_lesson.h"
 
 #include "sim/faults.h"
-#include "sim/internal/lesson_record.h"
+#include "sim/internal/lesson_stage.h"
 #include "sim/workload.h"
 #include "sim/world.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <functional>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -18,49 +17,22 @@ namespace {
 
 using base::Duration;
 using base::Instant;
+using internal::at_ms;
 using lab::EventKind;
 
 constexpr std::uint32_t kNodes = 3;  // and n4, which has nothing at first
 constexpr std::uint32_t kDatabase = 17;
 constexpr Duration kPlotStep = Duration::milliseconds(100);
 
-Instant at_ms(std::int64_t ms) { return Instant{} + Duration::milliseconds(ms); }
-
-// Real nodes: nothing makes them one by one.
-lab::Setup make(const lab::RunContext& /*context*/) {
-  lab::Setup setup;
-  for (std::uint32_t i = 1; i <= kNodes + 1; ++i) {
-    setup.processes.push_back({.name = fmt::format("n{}", i), .role = "node", .make = {}});
-  }
-  return setup;
-}
-
-base::Status validate(const lab::Parameters& parameters) {
-  for (const char* name : {"delay_min", "loss", "duplicate", "fifo", "disk"}) {
-    if (parameters[name] != 0) {
-      return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("{} must be 0: real nodes speak over connections and write to "
-                                    "disks of their own",
-                                    name));
-    }
-  }
-  return {};
-}
-
 class Lesson {
  public:
   Lesson(const lab::Parameters& parameters, lab::WorldOptions options, lab::Record& record)
       : parameters_(parameters),
-        options_(std::move(options)),
         record_(record),
-        world_(world_options()),
-        told_(world_, record, options_.limits.events) {}
+        stage_(parameters, std::move(options), world_options(), record) {}
 
   void play() {
-    for (const std::string& name : world_.names()) {
-      told_.tell(name, EventKind::start, "", "starts");
-    }
-    world_.start_all();
+    stage_.start_nodes();
     world_.create_keyspaces(
         {{.name = "orders", .database = kDatabase, .partition = "range", .parameters = {}}});
     load_ = *make_workload(world_, "registers",
@@ -80,21 +52,13 @@ class Lesson {
     sim::WorldOptions options;
     options.nodes = kNodes;
     options.spares = 1;
-    options.seed = options_.seed;
     options.dead_after = Duration::milliseconds(parameters_["dead_after"]);
-    options.network.delay_max =
-        std::max(options.network.delay_min, Duration::milliseconds(parameters_["delay_max"]));
     return options;
   }
 
-  void at(Instant time, std::function<void()> then) {
-    world_.scheduler().schedule(std::max(time, world_.now()), sim_ports::OwnerId{},
-                                [then = std::move(then)] { then(); });
-  }
-
   void schedule() {
-    for (const lab::Operation& input : options_.setup.inputs) {
-      at(input.at, [this, input] {
+    for (const lab::Operation& input : stage_.options.setup.inputs) {
+      stage_.at(input.at, [this, input] {
         std::vector<std::string> words{input.kind};
         for (const auto& [name, value] : input.fields) {
           words.push_back(value.render());
@@ -103,86 +67,26 @@ class Lesson {
         if (of_node) {
           words.push_back(input.process);
         }
-        told_.tell(input.process, EventKind::input, input.kind,
-                   fmt::format("the operator: {}", fmt::join(words, " ")));
+        stage_.told.tell(input.process, EventKind::input, input.kind,
+                         fmt::format("the operator: {}", fmt::join(words, " ")));
         static_cast<void>(carry_out(world_, words));
       });
     }
-    for (const auto& [place, what] : options_.interventions) {
-      lab::RecordIntervention& told = record_.interventions.at(place);
-      told.acted = std::visit([this](const auto& each) { return this->interfere(each); }, what);
-      if (!told.acted) {
-        told.remark = "single messages of real nodes cannot be held back: cut them off instead";
-      }
-    }
+    stage_.schedule_interventions();
   }
-
-  bool interfere(const lab::CrashProcess& what) {
-    at(what.at, [this, name = what.process] {
-      if (world_.machine(name).is_running()) {
-        world_.crash(name, CrashKind::process);
-        told_.tell(name, EventKind::crash, "", "crashes");
-      }
-    });
-    return true;
-  }
-  bool interfere(const lab::RestartProcess& what) {
-    at(what.at, [this, name = what.process] {
-      if (!world_.machine(name).is_running()) {
-        world_.start(name);
-        told_.tell(name, EventKind::restart, "", "restarts");
-      }
-    });
-    return true;
-  }
-  bool interfere(const lab::PauseProcess& what) {
-    at(what.at, [this, what] {
-      world_.pause(what.process, what.length);
-      told_.tell(what.process, EventKind::pause, "", "pauses");
-      at(what.at + what.length,
-         [this, what] { told_.tell(what.process, EventKind::resume, "", "resumes"); });
-    });
-    return true;
-  }
-  bool interfere(const lab::Partition& what) {
-    std::string text;
-    for (const std::vector<std::string>& group : what.groups) {
-      text += fmt::format("{}{}", text.empty() ? "" : " | ", fmt::join(group, ", "));
-    }
-    at(what.from, [this, what, text] {
-      for (const std::vector<std::string>& group : what.groups) {
-        for (const std::vector<std::string>& other : what.groups) {
-          if (&group != &other) {
-            world_.cut(group, other);
-          }
-        }
-      }
-      told_.tell("", EventKind::partition, "", "partition " + text);
-    });
-    at(what.until, [this, text] {
-      world_.heal_all();
-      told_.tell("", EventKind::heal, "", "healed: " + text);
-    });
-    return true;
-  }
-  static bool interfere(const lab::DropMessage&) { return false; }
-  static bool interfere(const lab::DelayMessage&) { return false; }
-  static bool interfere(const lab::DuplicateMessage&) { return false; }
 
   void watch() {
-    const Instant end = at_ms(parameters_["time_limit"]);
     Instant next = world_.now();
     std::uint64_t before = 0;
-    while (!world_.violation() && !told_.is_full() && world_.now() < end) {
+    while (stage_.goes_on()) {
       world_.run_for(Duration::milliseconds(1));
-      told_.look();
+      stage_.told.look();
       if (world_.now() >= next) {
         next = next + kPlotStep;
         plot(load_->writes_ok() - std::exchange(before, load_->writes_ok()));
       }
     }
-    record_.end = world_.now();
-    record_.end_reason = told_.is_full() ? lab::EndReason::event_limit : lab::EndReason::time_limit;
+    stage_.end();
   }
 
   void plot(std::uint64_t writes) {
@@ -216,29 +120,15 @@ class Lesson {
       world_.run_for(Duration::seconds(6));
       wrong = load_->judge();
     }
-    tell_verdict("one_holder", world_.violation().value_or(std::string()));
-    tell_verdict("linearizable", wrong.substr(0, wrong.find('\n')));
-    tell_verdict("whole", open);
-  }
-
-  void tell_verdict(const char* property, const std::string& complaint) {
-    if (complaint.empty()) {
-      return;
-    }
-    lab::RecordEvent& event = record_.events.emplace_back();
-    event.id = lab::EventId(static_cast<std::uint32_t>(record_.events.size()));
-    event.at = record_.end;
-    event.process = lab::ProcessId(1);
-    event.kind = EventKind::output;
-    event.topic = property;
-    event.text = complaint;
+    stage_.tell_verdict("one_holder", world_.violation().value_or(std::string()));
+    stage_.tell_verdict("linearizable", wrong.substr(0, wrong.find('\n')));
+    stage_.tell_verdict("whole", open);
   }
 
   const lab::Parameters& parameters_;
-  lab::WorldOptions options_;
   lab::Record& record_;
-  World world_;
-  internal::LessonRecord told_;
+  internal::LessonStage stage_;
+  World& world_ = stage_.world;
   std::unique_ptr<Workload> load_;
   lab::Plot copies_{.name = "copies",
                     .title = "Copies of shards on each node",
@@ -314,8 +204,8 @@ lab::Declaration declare() {
                      .set = {{"dead_after", "1500"}, {"time_limit", "12000"}},
                      .inputs = {split(2000)},
                      .interventions = {"crash n2 at 3000ms"}}},
-      .validate = validate,
-      .make = make,
+      .validate = internal::validate_for_nodes,
+      .make = [](const lab::RunContext&) { return internal::cast_of_nodes(kNodes + 1); },
       .check = check,
   };
 }

@@ -11,6 +11,7 @@
 #include "net/network.h"
 #include "net/reactor.h"
 #include "sim/shard_lesson.h"
+#include "sim/transaction_lesson.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -27,11 +28,12 @@ namespace {
 
 constexpr const char* kDefaultAddress = "127.0.0.1:8380";  // loopback only
 
-// The protocols, and the lesson that is played by real nodes.
+// The protocols, and the lessons that are played by real nodes.
 const lab::Catalogue& catalogue() {
   static const lab::Catalogue kAll([] {
     std::vector<lab::Entry> entries = lab::all_protocols().entries();
     entries.push_back(sim::shard_lesson());
+    entries.push_back(sim::transaction_lesson());
     return entries;
   }());
   return kAll;

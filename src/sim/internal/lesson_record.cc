@@ -16,6 +16,17 @@ using lab::EventKind;
 using lab::RecordEvent;
 using lab::RecordMessage;
 
+std::string text_of_unfinished(const kv::Unfinished& unfinished) {
+  std::string text;
+  for (const auto& [name, keys] : unfinished.staged) {
+    for (const codec::KeyName& key : keys) {
+      text += ", staged " + key.key;
+    }
+  }
+  text += unfinished.committed.empty() ? "" : ", record: committed";
+  return text + (unfinished.aborted.empty() ? "" : ", record: aborted");
+}
+
 }  // namespace
 
 LessonRecord::LessonRecord(World& world, lab::Record& record, std::size_t events_max)
@@ -140,7 +151,10 @@ LessonRecord::Shown LessonRecord::shown_of(const std::string& machine) {
       role = "learns";
     }
     shown[fmt::format("shard {}", shard.value())] =
-        bounds.has_value() ? fmt::format("{} {}", interval_text(*bounds), role) : "gets its data";
+        bounds.has_value()
+            ? fmt::format("{} {}{}", interval_text(*bounds), role,
+                          text_of_unfinished(world_.pieces().unfinished(machine, shard)))
+            : "gets its data";
   }
   return shown;
 }

@@ -1,5 +1,6 @@
 // Writes down what a run does to shards, for the laboratory: which interval each of them has, who
-// has a copy and who leads, and the messages that carry entries and votes.
+// has a copy and who leads, what transactions have there, and the messages that carry entries and
+// votes.
 //
 // What the machines show is looked at every millisecond. Threads: one. Ownership: what it is given
 // outlives it.
