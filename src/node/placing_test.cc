@@ -1,5 +1,6 @@
 // Where copies go and stay, on whole nodes: labels, full disks, the rate of copying, nodes that
 // leave, and a controller that is away or out of date.
+#include "node/internal/copy_keeper.h"
 #include "node/internal/shard_report.h"
 #include "node/internal/shard_steps.h"
 #include "node/keyspaces_world_test.h"
@@ -267,6 +268,42 @@ TEST_F(PlacingTest, AStepThatComesAgainIsLoggedOnce) {
   }
   // Three times one of two shards was handed back.
   EXPECT_THAT(machines_[*leader()]->log.count("to spread the leaders"), ::testing::AnyOf(1U, 2U));
+}
+
+// Between the reading and its answer the node may have been given the shard again, and its old copy
+// may have acknowledged entries to the leader.
+TEST_F(PlacingTest, ACopyIsDeletedOnlyByADirectoryThatWasReadAfterItFellSilent) {
+  start_cluster();
+  create_slots(R"("shards":1)");
+  fill(18, 3);
+  const std::size_t index = (who_leads() + 1) % 3;
+  Machine& machine = *machines_[index];
+  const model::Directory with = machine.node->router()->map().directory();
+  model::Directory without = with;
+  const model::Holder self = *std::ranges::find(
+      with.shards.front().holders, model::NodeId(static_cast<std::uint32_t>(index + 1)),
+      &model::Holder::node);
+  std::erase(without.shards.front().holders, self);
+  CopyKeeper keeper({.executor = *machine.executor,
+                     .store = store(index),
+                     .log = machine.log,
+                     .self = self,
+                     .state = {.learns_bounds = true}});
+  const auto applied = [&] { return store(index).find(kFirst)->applied(); };
+  pass(Duration::milliseconds(100));
+
+  keeper.follow(without);
+  ASSERT_NE(store(index).find(kFirst), nullptr);
+  const model::LogIndex before = applied();
+  ASSERT_TRUE(add(who_leads(), 18, "key0", 1).has_value());
+  pass(Duration::milliseconds(100));
+  EXPECT_EQ(applied(), before);
+
+  keeper.follow(with);
+  EXPECT_TRUE(run_until([&] { return applied() > before; }));
+  keeper.follow(without);
+  keeper.follow(without);
+  EXPECT_EQ(store(index).find(kFirst), nullptr);
 }
 
 }  // namespace

@@ -17,6 +17,7 @@ ostraka_module(
                    internal/successions.h internal/wake_queue.h
   DEPS base model port codec protocol/core protocol/engines protocol/quorum replica peer kv
   TESTS acquaintances_test.cc cluster_test.cc engines_test.cc founding_test.cc many_shards_test.cc
+        newcomer_test.cc
         repair_test.cc
         salvage_test.cc scripts_test.cc
         sleep_test.cc sleeping_reads_test.cc snapshot_crash_test.cc snapshot_frame_test.cc wake_test.cc

@@ -51,6 +51,8 @@ bool Store::is_deleting() const { return impl_->is_deleting(); }
 
 void Store::set_deaf(bool deaf) { impl_->set_deaf(deaf); }
 
+void Store::set_deaf(std::vector<model::ShardId> sorted) { impl_->set_going(std::move(sorted)); }
+
 void Store::wake(model::ShardId shard) { impl_->wake_queue().add_wanted(shard); }
 
 replica::Replica* Store::find(model::ShardId shard) { return impl_->find(shard); }
@@ -76,7 +78,8 @@ void Store::on_protocol_message(peer::ReceivedMessage& received) {
   if (impl_->is_deaf_for(received.shard)) {
     return;
   }
-  if (replica::Replica* replica = impl_->find(received.shard); replica != nullptr) {
+  if (replica::Replica* replica = impl_->find(received.shard);
+      replica != nullptr && !impl_->must_abstain(*replica, received)) {
     replica->on_message(received.message, received.payloads);
   }
 }

@@ -250,9 +250,9 @@ class Store final {
   // Errors: not_found, busy (nothing has changed); corruption, format_unknown (it stays closed).
   void succeed(model::ShardId shard, model::ShardId successor, const model::Member& alone,
                std::move_only_function<void(base::Status)> on_done);
-  // While deaf, pieces take part in nothing: a node that comes back may have copies that were given
-  // up, and two of them would be a majority again.
+  // Deaf pieces take part in nothing. All: those of a node that comes back may have been given up.
   void set_deaf(bool deaf);
+  void set_deaf(std::vector<model::ShardId> sorted);  // besides: these, which are about to go
   // Some copy is being deleted: the engine may have its keys yet.
   [[nodiscard]] bool is_deleting() const;
   // Somebody waits for the leader of this shard: its copy here, if it sleeps, wakes before those

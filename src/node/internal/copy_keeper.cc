@@ -120,11 +120,16 @@ void CopyKeeper::follow(model::Directory read) {
       given.insert(recovery.successor);
     }
   }
+  const std::vector<model::ShardId> silenced = std::exchange(going_, {});
   for (const model::ShardId shard : here) {
     // What was split off since this directory was read is not in it.
     const bool is_known = shard != model::kHomeShard && shard < directory.next_shard &&
                           !planted(base::PlantedBug::node_old_copies_stay);
     if (is_known && !given.contains(shard) && is_needed(shard, directory)) {
+      waits_ = true;
+    } else if (is_known && !given.contains(shard) && may_be_given_again(shard) &&
+               !std::ranges::binary_search(silenced, shard)) {
+      going_.push_back(shard);
       waits_ = true;
     } else if (is_known && !given.contains(shard)) {
       parts_.log.write(LogLevel::info,
@@ -134,7 +139,16 @@ void CopyKeeper::follow(model::Directory read) {
       parts_.store.delete_piece(shard);
     }
   }
+  parts_.store.set_deaf(going_);
   listen(base::Instant::never());  // whatever is open now may take part
+}
+
+// That may have happened since the directory was read, and the copy may have acknowledged entries.
+// So it falls silent first: a reading that begins after that would name it.
+bool CopyKeeper::may_be_given_again(model::ShardId shard) const {
+  const auto record = std::ranges::find(directory_.shards, shard, &model::ShardRecord::id);
+  return record != directory_.shards.end() && !record->merged &&
+         parts_.store.find(shard) != nullptr;
 }
 
 bool CopyKeeper::is_missing(const model::ShardRecord& record) const {

@@ -38,7 +38,7 @@ class CopyKeeper {
   // Blocks (start-up). A copy that cannot be opened is left closed and named in the log: the others
   // of its shard have the data.
   void open_stored();
-  // Requires a directory as its leader has it now.
+  // Requires a directory as its leader has it now, asked for after the last call.
   void follow(model::Directory directory);
   // A copy could not be begun or deleted yet: follow() has to come again.
   [[nodiscard]] bool waits() const { return waits_; }
@@ -51,6 +51,7 @@ class CopyKeeper {
  private:
   // A copy here that lags will need the keys of one that the directory does not know any more.
   [[nodiscard]] bool is_needed(model::ShardId merged, const model::Directory& directory) const;
+  [[nodiscard]] bool may_be_given_again(model::ShardId shard) const;
   // What the copies here hold, also those that the directory does not know any more.
   [[nodiscard]] std::vector<model::ShardBounds> held_here() const;
   [[nodiscard]] bool is_held(const model::ShardRecord& wanted,
@@ -82,6 +83,7 @@ class CopyKeeper {
   std::unique_ptr<port::Timer> begin_timer_;
   std::map<model::ShardId, Campaign> campaigns_;
   std::unique_ptr<port::Timer> campaigns_timer_;
+  std::vector<model::ShardId> going_;  // silent: deleted if the next directory says so, too
   bool waits_ = false;
   base::Instant deaf_until_ = base::Instant::never();
 };

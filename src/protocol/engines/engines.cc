@@ -25,10 +25,17 @@ std::unique_ptr<Protocol> make_zab(const ProtocolParts& parts) {
                                     parts.now);
 }
 
+template <typename Kind>
+constexpr std::array<std::uint8_t, 2> kinds(Kind first, Kind second) {
+  return {static_cast<std::uint8_t>(first), static_cast<std::uint8_t>(second)};
+}
+
 constexpr std::array<Engine, 3> kEngines{{
-    {"raft", 1, make_raft},
-    {"multi-paxos", 2, make_multi_paxos, true},
-    {"zab", 3, make_zab},
+    {"raft", 1, make_raft, false, kinds(raft::MessageKind::pre_vote, raft::MessageKind::vote)},
+    {"multi-paxos", 2, make_multi_paxos, true,
+     kinds(multi_paxos::MessageKind::pre_prepare, multi_paxos::MessageKind::prepare)},
+    {"zab", 3, make_zab, false,
+     kinds(zab::MessageKind::notification, zab::MessageKind::notification)},
 }};
 
 }  // namespace

@@ -6,6 +6,7 @@
 
 #include "protocol/core/protocol.h"
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -19,6 +20,8 @@ struct Engine {
   std::uint8_t number = 0;  // on disk and between nodes; never used again for something else
   std::unique_ptr<Protocol> (*make)(const ProtocolParts& parts) = nullptr;
   bool keeps_slots = false;  // Protocol::keeps_slots() of what it makes
+  // Kinds of the messages by which a candidate asks for support.
+  std::array<std::uint8_t, 2> canvassing = {};
 };
 
 // What a cluster has that was not told otherwise, and what a directory or a greeting of a version

@@ -222,7 +222,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   // engine of the store must hold what is announced.
   if (term != wanted.term || replica->write_out() != state.applied() ||
       state.applied() < wanted.request.at_least || state.configuration() == nullptr ||
-      state.freeze().has_value() ||  // its keys may be another shard's, here or there
+      (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
       (state.bounds().has_value() && !has(*state.configuration(), wanted.request.to))) {
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);

@@ -53,6 +53,7 @@ Store::Impl::Impl(Environment environment, Options options)
       silence_(*this, wake_queue_),
       born_timer_(environment_.executor.make_timer([this] { open_born(); })),
       merged_timer_(environment_.executor.make_timer([this] { keep_merged(); })) {
+  canvassing_ = protocol::find_engine(options_.protocol_engine)->canvassing;
   if (!options_.protocol_factory) {
     options_.protocol_factory = protocol::find_engine(options_.protocol_engine)->make;
   }
@@ -368,7 +369,7 @@ bool Store::Impl::on_frame(model::NodeId from, peer::FrameType type, model::Shar
                            base::ByteView body) {
   if (type == peer::FrameType::snapshot_chunk) {
     const base::Result<SnapshotChunk> chunk = decode_snapshot_chunk(body);
-    if (chunk.has_value()) {
+    if (chunk.has_value() && !is_going(shard)) {
       receiver_.on_chunk(from, shard, *chunk);
     }
     return true;

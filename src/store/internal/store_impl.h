@@ -20,6 +20,8 @@
 #include "store/internal/wake_queue.h"
 #include "store/store.h"
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -59,7 +61,18 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_deleting() const { return deletions_.any(); }
   void set_deaf(bool deaf) { deaf_ = deaf; }
   [[nodiscard]] bool is_deaf_for(model::ShardId shard) const {
-    return deaf_ && shard != model::kHomeShard;
+    return (deaf_ && shard != model::kHomeShard) || is_going(shard);
+  }
+  void set_going(std::vector<model::ShardId> sorted) { going_ = std::move(sorted); }
+  [[nodiscard]] bool is_going(model::ShardId shard) const {
+    return std::ranges::binary_search(going_, shard);
+  }
+  // A piece that has nothing yet is nobody's voter: it enters as a learner. Who asks for its vote
+  // counts by the members of an earlier copy here, whose acknowledgements are forgotten.
+  [[nodiscard]] bool must_abstain(const replica::Replica& copy,
+                                  const peer::ReceivedMessage& received) const {
+    return std::ranges::find(canvassing_, received.message.kind) != canvassing_.end() &&
+           pieces_.contains(received.shard) && copy.protocol().configuration().voters.empty();
   }
 
   // Context
@@ -161,6 +174,8 @@ class Store::Impl final : public Context, public replica::Host {
   bool stopped_ = false;
   kv::StateMachineOptions piece_options_;
   bool deaf_ = false;
+  std::vector<model::ShardId> going_;
+  std::array<std::uint8_t, 2> canvassing_ = {};  // of the engine
 };
 
 }  // namespace ostraka::store

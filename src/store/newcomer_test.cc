@@ -1,0 +1,77 @@
+// Copies of a piece that have nothing yet.
+#include "store/cluster_world_test.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <optional>
+
+namespace ostraka::store::testing {
+namespace {
+
+class Newcomer : public ::testing::TestWithParam<const char*> {};
+
+// It may be the second one of its node, and has forgotten what the first acknowledged. A candidate
+// that still counts by the members of that time would be elected without those entries.
+TEST_P(Newcomer, AnswersNoCandidate) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  ASSERT_TRUE(cluster.elect());
+  const model::NodeId self(1);
+  const model::NodeId candidate(2);
+  Store& store = *cluster.machine(self).process->store;
+  ASSERT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+  cluster.run(base::Duration::seconds(1));
+
+  peer::ReceivedMessage asking{.shard = kSecondShard, .message = {}, .payloads = {}};
+  asking.message.from = candidate;
+  asking.message.to = self;
+  asking.message.kind = 1;  // with which each engine begins an election
+  asking.message.term = model::Term(1);
+  asking.message.index = model::LogIndex(1);
+  asking.message.log_term = model::Term(1);
+  asking.message.hint_term = model::Term(1);
+  asking.message.hint_index = model::LogIndex(candidate.value());
+  asking.message.context = 1;
+  store.on_protocol_message(asking);
+  cluster.run(base::Duration::milliseconds(100));
+  EXPECT_EQ(cluster.sent(kSecondShard), 0U);
+}
+
+// Without that copy the shard may have no majority, for the merge or for the thaw.
+TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst,
+                                  .partition = model::Partition::range,
+                                  .lower = "m",
+                                  .upper = {},
+                                  .epoch = model::Epoch(1)};
+  const auto open = [&](std::uint32_t node, bool founds) {
+    return cluster.machine(model::NodeId(node))
+        .process->store
+        ->open_piece(kSecondShard, founds ? cluster.initial() : nullptr,
+                     founds ? std::optional(bounds) : std::nullopt, {.learns_bounds = true})
+        .has_value();
+  };
+  const auto is_frozen = [&](model::NodeId node) {
+    return cluster.replica(node, kSecondShard)->state_machine().freeze().has_value();
+  };
+  ASSERT_TRUE(open(1, true) && open(2, true));
+  ASSERT_TRUE(cluster.elect(kSecondShard));
+  cluster.run(base::Duration::seconds(1));
+  const model::NodeId leader = cluster.leader(kSecondShard);
+  replica::Replica& leading = *cluster.replica(leader, kSecondShard);
+  ASSERT_TRUE(leading.raise_cluster_version(model::kClusterVersionMerges).has_value());
+  cluster.run(base::Duration::seconds(1));
+  ASSERT_TRUE(
+      leading.merge({.step = codec::MergeStep::freeze, .other = model::ShardId(3)}).has_value());
+  ASSERT_TRUE(cluster.run_until([&] { return is_frozen(leader); }));
+
+  ASSERT_TRUE(open(3, false));
+  EXPECT_TRUE(cluster.run_until([&] { return is_frozen(model::NodeId(3)); }));
+  EXPECT_GT(cluster.frames(peer::FrameType::snapshot_chunk), 0U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Engines, Newcomer, ::testing::Values("raft", "multi-paxos", "zab"));
+
+}  // namespace
+}  // namespace ostraka::store::testing
