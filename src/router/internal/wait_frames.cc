@@ -67,6 +67,7 @@ base::Result<bool> next_wait(base::Reader& in, WaitRecord& record) {
     return false;
   }
   const std::uint8_t kind = in.u8();
+  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): its type is fixed; checked below
   record.kind = static_cast<WaitKind>(kind);
   const bool known = kind >= static_cast<std::uint8_t>(WaitKind::enter) &&
                      kind <= static_cast<std::uint8_t>(WaitKind::leave_all);
