@@ -52,9 +52,13 @@ _ostraka() {
     'import') words='--cacert --cert --endpoint --finish --follow --help --key --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls' ;;
     'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --tls' ;;
     'bench') words='--backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;
-    'sim') words='--help' ;;
-    'check') words='--help' ;;
-    'lab') words='--help' ;;
+    'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
+    'check') words='--help --json --level --model' ;;
+    'lab') words='--help list run serve show' ;;
+    'lab list') words='--help' ;;
+    'lab show') words='--help' ;;
+    'lab run') words='--do --help --out --scenario --seed --set' ;;
+    'lab serve') words='--help --http' ;;
     'version') words='--help' ;;
     'completion') words='--help' ;;
     'manual') words='--all --help --table' ;;

@@ -296,7 +296,7 @@ std::vector<port::FamilyRange> StateMachine::ranges() const {
                      impl_->state.extent.stored_elements());
 }
 
-base::Status StateMachine::erase() {
+base::Status StateMachine::erase(bool is_remembered) {
   OSTRAKA_TRY(impl_->state.write());
   const auto batch = impl_->state.engine.new_batch();
   for (const port::FamilyRange& range : ranges()) {
@@ -305,6 +305,12 @@ base::Status StateMachine::erase() {
   OSTRAKA_ASSIGN(const bool buried, is_buried(impl_->state.engine, impl_->state.shard));
   if (buried || (freeze().has_value() && freeze()->absorbed)) {
     bury(*batch, impl_->state.shard);
+  }
+  // A deletion that was interrupted is done again, by somebody who does not know why.
+  OSTRAKA_ASSIGN(const bool was_remembered, had_copy(impl_->state.engine, impl_->state.shard));
+  if (is_remembered || was_remembered) {
+    batch->put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::had_copy),
+               std::string(1, static_cast<char>(kMetaFormatVersion)));
   }
   OSTRAKA_TRY(impl_->state.engine.write(*batch));
   const auto loaded = load();
@@ -357,6 +363,11 @@ void bury(port::WriteBatch& batch, model::ShardId shard) {
 base::Result<bool> is_buried(port::Engine& engine, model::ShardId shard) {
   std::string mark;
   return engine.get(port::Family::meta, meta_key(shard, MetaKind::grave), mark);
+}
+
+base::Result<bool> had_copy(port::Engine& engine, model::ShardId shard) {
+  std::string mark;
+  return engine.get(port::Family::meta, meta_key(shard, MetaKind::had_copy), mark);
 }
 
 void remove_grave(port::WriteBatch& batch, model::ShardId shard) {

@@ -255,7 +255,8 @@ class StateMachine {
   // Removes all that the shard has in the engine, at once: a copy that was moved away. What is left
   // is a machine as before its first entry, also for a later copy of the same shard; of one whose
   // keys another shard has, a grave. Errors: busy, io_error, as apply(); everything is there still.
-  [[nodiscard]] base::Status erase();
+  // `is_remembered`: had_copy() says so from then on, until a snapshot brings another one.
+  [[nodiscard]] base::Status erase(bool is_remembered = false);
   // Everything that the shard holds is `successor`'s, at once, with what waits for the engine: it
   // begins here as a shard that was split off does, with these members. Nothing is left of this
   // one, and the object is of no more use. Errors: not_found (it holds nothing that could be handed
@@ -279,6 +280,8 @@ class StateMachine {
 void bury(port::WriteBatch& batch, model::ShardId shard);
 [[nodiscard]] base::Result<bool> is_buried(port::Engine& engine, model::ShardId shard);
 void remove_grave(port::WriteBatch& batch, model::ShardId shard);
+
+[[nodiscard]] base::Result<bool> had_copy(port::Engine& engine, model::ShardId shard);
 
 // What a shard with these bounds has in the engine.
 [[nodiscard]] std::vector<port::FamilyRange> ranges_of(model::ShardId shard,

@@ -5,36 +5,56 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 namespace ostraka::store::testing {
 namespace {
 
-class Newcomer : public ::testing::TestWithParam<const char*> {};
+class Newcomer : public ::testing::TestWithParam<const char*> {
+ protected:
+  static bool answers_a_candidate(Cluster& cluster) {
+    const model::NodeId self(1);
+    const model::NodeId candidate(2);
+    Store& store = *cluster.machine(self).process->store;
+    EXPECT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+    cluster.run(base::Duration::seconds(1));
+    const std::uint64_t before = cluster.sent(kSecondShard);
 
-// It may be the second one of its node, and has forgotten what the first acknowledged. A candidate
-// that still counts by the members of that time would be elected without those entries.
-TEST_P(Newcomer, AnswersNoCandidate) {
+    peer::ReceivedMessage asking{.shard = kSecondShard, .message = {}, .payloads = {}};
+    asking.message.from = candidate;
+    asking.message.to = self;
+    asking.message.kind = 1;  // with which each engine begins an election
+    asking.message.term = model::Term(1);
+    asking.message.index = model::LogIndex(1);
+    asking.message.log_term = model::Term(1);
+    asking.message.hint_term = model::Term(1);
+    asking.message.hint_index = model::LogIndex(candidate.value());
+    asking.message.context = 1;
+    store.on_protocol_message(asking);
+    cluster.run(base::Duration::milliseconds(100));
+    return cluster.sent(kSecondShard) > before;
+  }
+};
+
+// Who has missed a split is a voter of the new shard, and has nothing of it.
+TEST_P(Newcomer, VotesWhenItIsTheFirstCopyOfItsNode) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});
-  ASSERT_TRUE(cluster.elect());
+  EXPECT_TRUE(answers_a_candidate(cluster));
+}
+
+// It has forgotten what the first acknowledged. A candidate that still counts by the members of
+// that time would be elected without those entries.
+TEST_P(Newcomer, DoesNotVoteWhenItIsTheSecond) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
   const model::NodeId self(1);
-  const model::NodeId candidate(2);
   Store& store = *cluster.machine(self).process->store;
   ASSERT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
-  cluster.run(base::Duration::seconds(1));
-
-  peer::ReceivedMessage asking{.shard = kSecondShard, .message = {}, .payloads = {}};
-  asking.message.from = candidate;
-  asking.message.to = self;
-  asking.message.kind = 1;  // with which each engine begins an election
-  asking.message.term = model::Term(1);
-  asking.message.index = model::LogIndex(1);
-  asking.message.log_term = model::Term(1);
-  asking.message.hint_term = model::Term(1);
-  asking.message.hint_index = model::LogIndex(candidate.value());
-  asking.message.context = 1;
-  store.on_protocol_message(asking);
-  cluster.run(base::Duration::milliseconds(100));
-  EXPECT_EQ(cluster.sent(kSecondShard), 0U);
+  store.set_deaf(std::vector{kSecondShard});
+  store.delete_piece(kSecondShard);
+  ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
+  cluster.crash_power(self);
+  cluster.restart(self);
+  EXPECT_FALSE(answers_a_candidate(cluster));
 }
 
 // Without that copy the shard may have no majority, for the merge or for the thaw.

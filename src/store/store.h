@@ -252,7 +252,7 @@ class Store final {
                std::move_only_function<void(base::Status)> on_done);
   // Deaf pieces take part in nothing. All: those of a node that comes back may have been given up.
   void set_deaf(bool deaf);
-  void set_deaf(std::vector<model::ShardId> sorted);  // besides: these, which are about to go
+  void set_deaf(std::vector<model::ShardId> sorted);  // besides: these, which move to other nodes
   // Some copy is being deleted: the engine may have its keys yet.
   [[nodiscard]] bool is_deleting() const;
   // Somebody waits for the leader of this shard: its copy here, if it sleeps, wakes before those

@@ -116,9 +116,9 @@ def a_value_larger_than_the_reads_that_may_wait(client):
 
 def sets_too_large_to_be_combined(client):
     for key in ("m", "z"):
-        client.pipeline([("SADD", key, *range(first, first + 10_001))
-                         for first in range(0, 100_010, 10_001)])
-    refusal, stored, _ = client.pipeline([("SUNIONSTORE", "a", "m", "z"), ("EXISTS", "a"),
+        for first in range(0, 102_000, 2000):  # one by one: as one entry they would stall a node
+            client.call("SADD", key, *range(first, first + 2000))
+    refusal, stored, _ = client.pipeline([("SUNIONSTORE", "union", "m", "z"), ("EXISTS", "union"),
                                           ("DEL", "m", "z")])
     assert "more elements than one command may look at" in str(refusal) and stored == 0, refusal
 

@@ -19,6 +19,9 @@ EXCUSED = {
     "wait": "always 0 without replicas",
     "script|kill": "needs a script that runs: tests/process/scripts_test.py",
     "function|kill": "the same",
+    "ostraka.begin": "Redis has none: tests/process/txn_command_test.py",
+    "ostraka.commit": "the same",
+    "ostraka.rollback": "the same",
 }
 ROWS = command_docs.rows()
 CONTAINERS = {row["name"].split("|")[0].encode() for row in ROWS if "|" in row["name"]}

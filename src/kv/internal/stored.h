@@ -27,6 +27,7 @@ enum class MetaKind : std::uint8_t {
   decision = 8,   // of such a transaction
   seal = 9,       // of all keys, by one that empties the keyspace
   refusals = 10,  // of plain commands that met a claim
+  had_copy = 11,  // the shard goes on elsewhere, and what its copy here acknowledged is forgotten
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

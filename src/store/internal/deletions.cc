@@ -24,11 +24,12 @@ Deletions::Deletions(Context& context)
 
 Deletions::~Deletions() { *alive_ = false; }
 
-void Deletions::begin(model::ShardId shard) {
+void Deletions::begin(model::ShardId shard, bool is_remembered) {
   if (running_.contains(shard)) {
     return;
   }
   auto running = std::make_unique<Running>(*this, shard);
+  running->is_remembered = is_remembered;
   running->closed = context_.close(shard);
   context_.environment().log.attach(shard, *running);
   running_.emplace(shard, std::move(running));
@@ -52,8 +53,8 @@ void Deletions::erase_state(Running& running) {
   options.cache_bytes = 0;
   kv::StateMachine state(running.shard, environment.engine, context_.options().sessions, options);
   // A snapshot that is on its way into the engine would come behind the removal.
-  const bool ready =
-      !context_.is_installing(running.shard) && is_known(state) && state.erase().has_value();
+  const bool ready = !context_.is_installing(running.shard) && is_known(state) &&
+                     state.erase(running.is_remembered).has_value();
   if (!ready) {
     timer_->arm(environment.executor.now() + kDeleteAgain);
     return;

@@ -28,7 +28,8 @@ class Deletions {
   Deletions& operator=(const Deletions&) = delete;
 
   // Also of a shard that is not open but on the disk.
-  void begin(model::ShardId shard);
+  // `is_remembered`: as of kv::StateMachine::erase().
+  void begin(model::ShardId shard, bool is_remembered = false);
   [[nodiscard]] bool is_deleting(model::ShardId shard) const { return running_.contains(shard); }
   [[nodiscard]] bool any() const { return !running_.empty(); }
 
@@ -43,6 +44,7 @@ class Deletions {
     Deletions& owner;
     model::ShardId shard;
     std::unique_ptr<replica::Replica> closed;
+    bool is_remembered = false;
     bool erasing = false;  // a flush is under way that makes it durable
   };
   // The log tells every shard that it ever had of full disks.

@@ -125,6 +125,16 @@ void Store::Impl::open_born() {
   }
 }
 
+// A node that has given a shard away comes back to it as a learner. Who asks its new, empty copy
+// for a vote counts by the members of the old one, whose acknowledgements are forgotten. Other
+// empty copies may be voters, and needed: those that have missed a split.
+bool Store::Impl::must_abstain(const replica::Replica& copy,
+                               const peer::ReceivedMessage& received) {
+  return std::ranges::find(canvassing_, received.message.kind) != canvassing_.end() &&
+         pieces_.contains(received.shard) && copy.protocol().configuration().voters.empty() &&
+         kv::had_copy(environment_.engine, received.shard).value_or(true);
+}
+
 bool Store::Impl::has_frozen(model::ShardId right, model::LogIndex frozen_at) {
   replica::Replica* copy = find(right);
   return copy != nullptr && !receiver_.is_receiving(right) && copy->write_out() >= frozen_at &&

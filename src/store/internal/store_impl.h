@@ -67,13 +67,8 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_going(model::ShardId shard) const {
     return std::ranges::binary_search(going_, shard);
   }
-  // A piece that has nothing yet is nobody's voter: it enters as a learner. Who asks for its vote
-  // counts by the members of an earlier copy here, whose acknowledgements are forgotten.
   [[nodiscard]] bool must_abstain(const replica::Replica& copy,
-                                  const peer::ReceivedMessage& received) const {
-    return std::ranges::find(canvassing_, received.message.kind) != canvassing_.end() &&
-           pieces_.contains(received.shard) && copy.protocol().configuration().voters.empty();
-  }
+                                  const peer::ReceivedMessage& received);
 
   // Context
   [[nodiscard]] Environment& environment() override { return environment_; }
@@ -86,7 +81,7 @@ class Store::Impl final : public Context, public replica::Host {
   void on_log_damage(const base::Error& damage) override;
   void on_replaced(model::ShardId shard, model::LogIndex index) override;
   [[nodiscard]] std::unique_ptr<replica::Replica> close(model::ShardId shard) override;
-  void delete_piece(model::ShardId shard) override { deletions_.begin(shard); }
+  void delete_piece(model::ShardId shard) override { deletions_.begin(shard, is_going(shard)); }
   [[nodiscard]] Checkpointer& checkpoints() override { return checkpointer_; }
   [[nodiscard]] bool has_frozen(model::ShardId right, model::LogIndex frozen_at) override;
   [[nodiscard]] bool wants_snapshot(model::ShardId shard) const override {
