@@ -26,6 +26,9 @@
   X(too_stale, 19, definite, retry, "the replica is staler than the request allows")             \
   X(shutting_down, 20, definite, retry, "the node is shutting down")                             \
   X(conflict, 21, definite, retry, "another transaction was in the way, try again")              \
+  X(past_is_gone, 22, definite, final, "the values of that time are not kept")                   \
+  X(clocks_differ, 23, definite, retry, "the clocks of two shards are too far apart")            \
+  X(database_moves, 24, definite, retry, "the database is being moved, try again")               \
   X(io_error, 30, indefinite, final, "an input or output operation failed")                      \
   X(disk_full, 31, definite, retry, "the disk is full")                                          \
   X(corruption, 32, definite, final, "stored data is damaged")                                   \

@@ -76,6 +76,14 @@
   X(kv, decided_twice, "commits a transaction that somebody has aborted")                          \
   X(kv, claims_lost_in_split, "what transactions have staged stays behind when its key moves")     \
   X(kv, reads_past_staged, "reads a key whose transaction may have committed elsewhere")           \
+  X(kv, read_time_forgotten,                                                                       \
+    "only its leader knows that a moment was read: the next one does not")                         \
+  X(kv, moment_lost_in_split, "a shard that is split off begins its hybrid clock anew")            \
+  X(kv, release_at_own_moment, "each shard gives a transaction a moment of its own")               \
+  X(kv, merges_any_moment, "takes over a moment however far it is ahead")                          \
+  X(kv, past_ignores_staged, "reads a moment at which a staged transaction may yet commit")        \
+  X(kv, change_unmarked, "a key that is removed while its database moves comes back")              \
+  X(kv, gate_lets_in, "a database that has moved takes writes in its old place")                   \
   X(kv, follower_overtakes, "does what follows a command that was turned away by a claim")         \
   X(replica, lease_by_cached_clock, "compares the lease with the clock as of the read before")     \
   X(replica, log_time_follows_step, "log time follows any step of the leader's wall clock")        \
@@ -99,6 +107,7 @@
   X(router, overtake_moved, "a command whose keys moved is overtaken by those behind it")          \
   X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
   X(router, reads_unchecked, "what a transaction has read is not looked at again when it ends")    \
+  X(router, snapshot_overwrites, "a transaction on a snapshot writes over what came since")        \
   X(router, flush_by_shard, "a keyspace is emptied shard by shard, while others write")            \
   X(peer, one_connection, "heartbeats wait behind bulk data")                                      \
   X(node, wiped_voter_votes, "all disks have one identity: a wiped one passes for that before")    \

@@ -20,6 +20,7 @@ ostraka_module(
     resp_writer.cc
     result_value.cc
     transaction.cc
+    past.cc
   HEADERS
     bits.h
     collection.h
@@ -47,6 +48,7 @@ ostraka_module(
     script_stop.h
     stream.h
     transaction.h
+    past.h
   INTERNAL_HEADERS
     internal/zigzag.h
   DEPS base model protocol/core

@@ -12,6 +12,8 @@ namespace {
 constexpr std::uint8_t kDirectoryFormat = 1;
 // From cluster version 3 on, and only where reads are spread.
 constexpr std::uint8_t kKeyspaceWithReads = 2;
+// The same, with a history or in a phase of cutting.
+constexpr std::uint8_t kKeyspaceWithHistory = 3;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
 constexpr std::size_t kHolderBytesMin = 1 + 8;
@@ -93,12 +95,21 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   record.prefer_leader = in.bytes();
   record.split_bytes = in.varint();
   record.split_ops = in.varint();
-  if (version == kKeyspaceWithReads) {
+  if (version >= kKeyspaceWithReads) {
     const std::uint8_t reads = in.u8();
     if (reads > static_cast<std::uint8_t>(model::ReadSpread::latency)) {
       in.mark_bad();
     }
     record.reads = static_cast<model::ReadSpread>(reads);
+  }
+  if (version == kKeyspaceWithHistory) {
+    record.history_ms = in.varint();
+    const std::uint8_t phase = in.u8();
+    if (phase > static_cast<std::uint8_t>(model::CutPhase::handing_back)) {
+      in.mark_bad();
+    }
+    record.phase = static_cast<model::CutPhase>(phase);
+    record.progress = in.bytes();
   }
 }
 
@@ -180,8 +191,10 @@ std::string directory_key(model::OrderId order) {
 std::string encode(const model::KeyspaceRecord& record) {
   std::string out;
   base::Writer writer(out);
-  const bool has_reads = record.reads != model::ReadSpread::near;
-  writer.u8(has_reads ? kKeyspaceWithReads : kDirectoryFormat);
+  const bool has_history = record.history_ms != 0 || record.phase != model::CutPhase::serving ||
+                           !record.progress.empty();
+  const bool has_reads = has_history || record.reads != model::ReadSpread::near;
+  writer.u8(has_history ? kKeyspaceWithHistory : has_reads ? kKeyspaceWithReads : kDirectoryFormat);
   writer.varint(record.id.value());
   writer.bytes(record.name);
   writer.u32(record.database);
@@ -196,6 +209,11 @@ std::string encode(const model::KeyspaceRecord& record) {
   writer.varint(record.split_ops);
   if (has_reads) {
     writer.u8(static_cast<std::uint8_t>(record.reads));
+  }
+  if (has_history) {
+    writer.varint(record.history_ms);
+    writer.u8(static_cast<std::uint8_t>(record.phase));
+    writer.bytes(record.progress);
   }
   return out;
 }
@@ -264,6 +282,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
   const bool is_known = version == kDirectoryFormat ||
                         (version == kKeyspaceWithReads && is_keyspace) ||
+                        (version == kKeyspaceWithHistory && is_keyspace) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");

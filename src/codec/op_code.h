@@ -113,6 +113,14 @@ enum class OpCode : std::uint8_t {
   walk_past = 81,  // number = a version: walks do not wait for what was staged later
   // key -> nil | bytes: all that it holds, of any type, with its deadline, as put_value takes it
   value_of = 82,
+  // Of the past (codec/past.h). Where `key` is a position, the shard that has it is meant.
+  // In front of the other reads of its command; number = a moment: they are answered as of it -> ok
+  as_of = 83,
+  past_status = 84,  // key = a position -> PastStatus
+  // key = a position, key2 = cursor, both empty at first; number = a moment, number2 = an earlier
+  // one, behind which former rows are wanted. Of any whole keyspace: all of them -> PastRows
+  past_rows = 85,
+  pieces_of = 86,  // of a database that moves (codec/gate.h); key = a position
   // writes key, value, deadline_ms (0 = none), flags -> ok | nil | bytes (kSetGet: old value)
   set = 100,
   remove = 101,      // key -> integer 0/1 (was there)
@@ -207,6 +215,14 @@ enum class OpCode : std::uint8_t {
   write_fields = 202,     // key, value = fields -> array of integers; nil: it would overflow
   raise_registers = 203,  // key, value = marks -> integer 0/1: whether anything changed
   merge_registers = 204,  // key, value = more keys: all of them in the first one -> ok
+  // key = a position; number = for how many ms all from the moment number2 on (0: now) is kept;
+  // deadline_ms = a moment behind which all later writes will be (0: none); kPast* -> PastStatus
+  keep_past = 205,
+  // With its like, one for each keyspace; number, number2 as of keep_past. A moment behind all that
+  // was answered before and in front of all that is asked afterwards -> FixedMoment
+  fix_moment = 206,
+  set_gate = 207,   // of a database that moves (codec/gate.h); key = a position
+  put_piece = 208,  // the same; of one key
   // The only operation of its command. key = one of the script's keys, or empty; value = the
   // script,
   // which a port::ScriptRunner understands -> bytes: its answer. Never in a log. key2 = all keys
@@ -222,21 +238,21 @@ enum class OpCode : std::uint8_t {
   claim = 172,
   // First in its command; key2 = name, number = more lease in ms. The others have one key each:
   // their keys are claimed, they
-  // are tried, and kept until release -> ok, and their results
+  // are tried, and kept until release -> ok, the moment (negative: no past is kept), their results
   stage = 173,
-  // First in its command; key = anchor, key2 = name, value = the keys that are staged. The
-  // decision,
-  // and the others are done -> ok, and their results
+  // First in its command; key = anchor, key2 = name, value = the keys that are staged, number and
+  // number2 = the latest and the earliest moment of that. The decision, and the others are done
+  // -> ok, its moment, their results
   commit = 174,
-  release = 175,  // key, value = identifier, kRelease* -> ok
-  settle = 176,   // key = anchor, key2 = name: aborts what is not decided -> integer 1: committed
+  release = 175,  // key, value = identifier, number = the moment, kRelease* -> ok
+  settle = 176,   // key = anchor, key2 = name: aborts what is not decided -> its moment; 0: aborted
   forget = 177,   // key = anchor, value = identifier: the decision goes -> ok
   // In stage, commit and view; key, deadline_ms = the log time for what follows, 0: now -> ok
   at_time = 178,
   // Alone, or with its like. key = a position, key2 = name: the shard turns everything away ->
-  // array
-  // [lower bound, upper bound, integer 1: nothing is staged in it]. With kSealEnds the seal goes,
-  // and with kReleaseCommitted every key -> ok
+  // array [lower bound, upper bound, integer 1: nothing is staged in it, the moment as of stage].
+  // With kSealEnds the seal goes -> ok; nil: it was gone. With kReleaseCommitted so does every key,
+  // at the moment `number`; without, that moment is closed
   seal = 179,
 };
 

@@ -84,13 +84,13 @@ constexpr std::pair<OpCode, OpCode> kKnown[] = {
     {OpCode::list_range, OpCode::list_find},
     {OpCode::sorted_range, OpCode::sorted_combine},
     {OpCode::stream_range, OpCode::stream_pending},
-    {OpCode::get_bit, OpCode::value_of},
+    {OpCode::get_bit, OpCode::pieces_of},
     {OpCode::set, OpCode::put_value},
     {OpCode::list_push, OpCode::list_insert},
     {OpCode::sorted_put, OpCode::sorted_combine_store},
     {OpCode::run_script, OpCode::seal},
     {OpCode::stream_add, OpCode::stream_claim_idle},
-    {OpCode::set_bit, OpCode::merge_registers},
+    {OpCode::set_bit, OpCode::put_piece},
 };
 
 constexpr std::array<bool, 256> kIsKnown = [] {
@@ -261,7 +261,8 @@ bool is_removal(OpCode code) {
                                   OpCode::stream_consumer_remove};
   // Transactions that have begun have to end on a full disk, too, and some only remove.
   return std::ranges::find(kRemovals, code) != std::end(kRemovals) ||
-         (code >= OpCode::claim && code <= OpCode::seal);
+         (code >= OpCode::claim && code <= OpCode::seal) || code == OpCode::keep_past ||
+         code == OpCode::fix_moment || code == OpCode::set_gate;
 }
 
 // Their deadlines go, or they themselves by a time that has passed everywhere.

@@ -34,6 +34,10 @@ bool is_known_failure(std::uint8_t failure) {
     case Failure::too_late:
     case Failure::too_many_claims:
     case Failure::several_shards:
+    case Failure::past_is_gone:
+    case Failure::not_closed:
+    case Failure::clocks_differ:
+    case Failure::gate_closed:
       return true;
   }
   return false;

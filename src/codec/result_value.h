@@ -52,6 +52,10 @@ enum class Failure : std::uint8_t {
   too_late = 23,         // commit: it was aborted. The detail is the log time, i64
   too_many_claims = 24,  // the shard, or the key, has as many as it may
   several_shards = 25,   // a script needs keys of other shards
+  past_is_gone = 26,     // the moment is not kept, or never was
+  not_closed = 27,       // writes may still get that moment: keep_past closes it
+  clocks_differ = 28,    // a moment is too far from that of the shard
+  gate_closed = 29,      // the database moves, or has moved
 };
 
 class ResultWriter {

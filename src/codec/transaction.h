@@ -90,13 +90,18 @@ void write_refusal(const Refusal& refusal, ResultWriter& out);
 // Of what any shard can do.
 [[nodiscard]] constexpr bool has_no_key(OpCode code) {
   return code == OpCode::log_time || code == OpCode::touch || code == OpCode::follows ||
-         code == OpCode::walk_past || code == OpCode::stage;
+         code == OpCode::walk_past || code == OpCode::stage || code == OpCode::as_of;
+}
+// Of what is about a shard as a whole, which a position names.
+[[nodiscard]] constexpr bool is_about_shard(OpCode code) {
+  return (code >= OpCode::past_status && code <= OpCode::pieces_of) ||
+         (code >= OpCode::keep_past && code <= OpCode::set_gate) || code == OpCode::seal;
 }
 // Of what goes over keys that it does not name.
 [[nodiscard]] constexpr bool is_about_many(OpCode code) {
   return code == OpCode::scan || code == OpCode::scan_reverse || code == OpCode::count ||
          code == OpCode::random_key || code == OpCode::flush_keyspace ||
-         code == OpCode::swap_keyspaces || code == OpCode::seal;
+         code == OpCode::swap_keyspaces || is_about_shard(code);
 }
 [[nodiscard]] constexpr bool is_guard(OpCode code) {
   return code == OpCode::check_version || code == OpCode::check_element ||

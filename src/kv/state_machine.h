@@ -208,6 +208,8 @@ class StateMachine {
   // The left neighbour on this engine has the keys. What the shard was asked before is still
   // answered from its sessions.
   void let_go();
+  // For how long former values are kept by policy (codec::kPastPolicy); 0: not at all.
+  [[nodiscard]] std::int64_t history_ms() const;
   // No key here has a later one.
   [[nodiscard]] std::uint64_t newest_version() const;
   [[nodiscard]] const CacheStatus& cache() const;

@@ -23,6 +23,10 @@ inline constexpr ClusterVersion kClusterVersionMerges{3};
 inline constexpr ClusterVersion kClusterVersionOrders{3};
 // The first one with transactions over shards.
 inline constexpr ClusterVersion kClusterVersionTransactions{3};
+// The first one in which shards keep their past: snapshots, reads at a time, backups.
+inline constexpr ClusterVersion kClusterVersionPast{3};
+// The first one in which databases 0 to 15 are cut.
+inline constexpr ClusterVersion kClusterVersionCutting{3};
 // The highest one that this program knows. Version 2 brought the entry that raises the version,
 // larger entries and frames, and shards; version 3 what is named above.
 inline constexpr ClusterVersion kClusterVersionNewest{3};

@@ -29,10 +29,20 @@ enum class ReadSpread : std::uint8_t {
   latency = 7,  // of two drawn ones, the one that has answered sooner lately
 };
 
+// Of one of databases 0 to 15 on its way between the home shard and a keyspace. Numbers are stored:
+// never re-used.
+enum class CutPhase : std::uint8_t {
+  serving = 0,       // as all other keyspaces
+  filling = 1,       // clients use the home shard, from which the keys are copied
+  taking_over = 2,   // they wait for the last changes
+  emptying = 3,      // clients use the keyspace, from which the keys are copied
+  handing_back = 4,  // they wait for the last changes
+};
+
 struct KeyspaceRecord {
   KeyspaceId id;
   std::string name;            // for people, unique
-  std::uint32_t database = 0;  // SELECT n reaches it; 16 or more, unique
+  std::uint32_t database = 0;  // SELECT n reaches it; unique
   Partition partition = Partition::range;
   std::uint8_t replicas = 3;        // voters wanted: 1, 3 or 5
   std::vector<std::string> spread;  // labels whose values differ between the replicas of a shard
@@ -40,6 +50,9 @@ struct KeyspaceRecord {
   std::uint64_t split_bytes = 256U << 20;  // a shard that is larger is cut in two; 0 = never
   std::uint64_t split_ops = 5'000;         // or gets more reads and writes a second; 0 = never
   ReadSpread reads = ReadSpread::near;
+  std::uint64_t history_ms = 0;  // for how long former values are kept
+  CutPhase phase = CutPhase::serving;
+  std::string progress = {};  // of that phase, as the controller writes it
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 

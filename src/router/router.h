@@ -101,6 +101,13 @@ class Router {
   [[nodiscard]] virtual bool has_transactions() { return false; }
   // Null without them.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_transaction() { return nullptr; }
+  // One that reads all keys as they were at the end of the millisecond `at`, or when its first call
+  // came. It conflicts only on keys that it writes. Calls also fail with past_is_gone and
+  // clocks_differ. `time_max`: for how long it may be open. Null without transactions.
+  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_snapshot(
+      std::optional<base::WallTime> /*at*/, base::Duration /*time_max*/) {
+    return nullptr;
+  }
   // Tells the waiter when it is its turn. Once more: it goes on waiting where it was in the order,
   // after a turn that gave it nothing. Has no deadline; leave() ends it.
   virtual void wait(Waiter& waiter) = 0;

@@ -78,7 +78,7 @@ bool Extent::holds_positions(const codec::Operation& operation) const {
     return true;  // of the shard's own keys
   }
   if (operation.code == OpCode::scan || operation.code == OpCode::count ||
-      operation.code == OpCode::seal) {
+      codec::is_about_shard(operation.code)) {
     return bounds_->holds(operation.key);
   }
   if (operation.code == OpCode::scan_reverse) {  // begins below key2

@@ -28,6 +28,9 @@ enum class MetaKind : std::uint8_t {
   seal = 9,       // of all keys, by one that empties the keyspace
   refusals = 10,  // of plain commands that met a claim
   had_copy = 11,  // the shard goes on elsewhere, and what its copy here acknowledged is forgotten
+  past = 12,      // the hybrid clock, and what is kept of the past
+  gate = 13,      // of a database that moves
+  mark = 14,      // of what was written in it meanwhile
 };
 
 inline void append_u32(std::string& out, std::uint32_t value) {

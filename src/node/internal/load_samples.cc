@@ -17,7 +17,7 @@ void LoadSample::take(base::ByteView command, model::Partition partition) {
       return;
     }
   } while (codec::has_no_key(operation.code));
-  if (operation.key.empty() || operation.code == codec::OpCode::seal) {
+  if (operation.key.empty() || codec::is_about_shard(operation.code)) {
     return;
   }
   std::string& place = positions_[taken_++ % kKept];

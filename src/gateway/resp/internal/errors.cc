@@ -95,6 +95,13 @@ std::string_view failure_reply(codec::Failure failure) {
     case codec::Failure::too_many_claims:
     case codec::Failure::several_shards:
       return "TRYAGAIN a transaction was in the way";
+    case codec::Failure::past_is_gone:
+      return "ERR the values of that time are not kept";
+    case codec::Failure::not_closed:
+    case codec::Failure::clocks_differ:
+      return "TRYAGAIN the clocks of two shards are too far apart";
+    case codec::Failure::gate_closed:
+      return "TRYAGAIN the database is being moved";
     case codec::Failure::refused:
       break;  // it says itself why
   }
