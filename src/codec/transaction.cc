@@ -88,8 +88,8 @@ std::optional<Refusal> read_refusal(base::ByteView results) {
 
 bool changes_claims(base::ByteView command) {
   Operation first;
-  return CommandReader(command).next(first).value_or(false) && is_step(first.code) &&
-         !is_read(first.code);
+  return CommandReader(command).next(first).value_or(false) &&
+         (is_step(first.code) || is_about_shard(first.code)) && !is_read(first.code);
 }
 
 base::Result<std::vector<Operation>> operations_of(base::ByteView command) {

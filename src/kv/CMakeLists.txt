@@ -16,6 +16,16 @@ ostraka_module(
     internal/extent.cc
     internal/field_deadlines.cc
     internal/field_operations.cc
+    internal/flush_copy.cc
+    internal/former_key.cc
+    internal/former_rows.cc
+    internal/past.cc
+    internal/past_engine.cc
+    internal/past_garbage.cc
+    internal/past_operations.cc
+    internal/past_reads.cc
+    internal/past_rows.cc
+    internal/past_view.cc
     internal/key_changes.cc
     internal/keyspaces.cc
     internal/maintenance.cc
@@ -93,6 +103,17 @@ ostraka_module(
     internal/event_names.h
     internal/extent.h
     internal/field_deadlines.h
+    internal/flush_copy.h
+    internal/former_key.h
+    internal/former_rows.h
+    internal/past.h
+    internal/past_engine.h
+    internal/past_garbage.h
+    internal/past_operations.h
+    internal/past_reads.h
+    internal/past_rows.h
+    internal/past_view.h
+    internal/read_only_engine.h
     internal/key_changes.h
     internal/keyspaces.h
     internal/maintenance.h

@@ -2,11 +2,13 @@
 
 #include "kv/internal/cursor.h"
 #include "kv/internal/live_keys.h"
+#include "kv/internal/past_view.h"
 #include "kv/internal/shard_state.h"
 #include "kv/internal/snapshot_engine.h"
 #include "kv/internal/value_dump.h"
 #include "rdb/value.h"
 
+#include <limits>
 #include <utility>
 
 namespace ostraka::kv {
@@ -18,10 +20,9 @@ constexpr std::size_t kDumpedBytesPerCall = 256U << 10;
 
 class EngineDump final : public Dump {
  public:
-  EngineDump(model::ShardId shard, port::Engine& engine)
-      : engine_(engine), state_(shard, engine_, {}, {.cache_bytes = 0}) {}
-
-  base::Status load() { return state_.load(); }
+  // `source` keeps the state, and what that reads, alive.
+  EngineDump(std::shared_ptr<void> source, ShardState& state)
+      : source_(std::move(source)), state_(state) {}
 
   model::LogIndex index() const override { return state_.applied.index; }
 
@@ -99,20 +100,38 @@ class EngineDump final : public Dump {
     return part.size() + step.bytes_passed;
   }
 
-  SnapshotEngine engine_;
-  ShardState state_;
+  const std::shared_ptr<void> source_;
+  ShardState& state_;
   LiveKeys keys_{state_};
   Cursor cursor_{state_};
   model::KeyspaceId keyspace_;        // of the cursor
   std::unique_ptr<ValueDump> value_;  // begun, of the key before the cursor
 };
 
+struct SnapshotView {
+  SnapshotView(model::ShardId shard, port::Engine& real)
+      : engine(real), state(shard, engine, {}, {.cache_bytes = 0}) {}
+
+  SnapshotEngine engine;
+  ShardState state;
+};
+
 }  // namespace
 
 base::Result<std::unique_ptr<Dump>> Dump::take(model::ShardId shard, port::Engine& engine) {
-  auto dump = std::make_unique<EngineDump>(shard, engine);
-  OSTRAKA_TRY(dump->load());
-  return dump;
+  const auto view = std::make_shared<SnapshotView>(shard, engine);
+  OSTRAKA_TRY(view->state.load());
+  return std::make_unique<EngineDump>(view, view->state);
+}
+
+base::Result<std::unique_ptr<Dump>> Dump::of_rows(port::Engine& engine,
+                                                  const std::optional<model::ShardBounds>& all,
+                                                  codec::Moment moment) {
+  const auto view =
+      std::make_shared<PastView>(engine, StateMachineOptions{.learns_bounds = all.has_value()},
+                                 std::numeric_limits<std::size_t>::max());
+  OSTRAKA_TRY(view->show(all, {}, moment));
+  return std::make_unique<EngineDump>(view, view->state);
 }
 
 }  // namespace ostraka::kv

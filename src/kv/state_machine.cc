@@ -7,6 +7,7 @@
 #include "kv/internal/maintenance.h"
 #include "kv/internal/meta_record.h"
 #include "kv/internal/operations.h"
+#include "kv/internal/past_reads.h"
 #include "kv/internal/sessions.h"
 #include "kv/internal/shard_state.h"
 #include "kv/internal/split.h"
@@ -57,11 +58,12 @@ class StateMachine::Impl {
         steps(state, operations),
         sessions(state),
         applier(state, steps, sessions),
-        maintenance(state) {}
+        maintenance(state),
+        past_reads(state) {}
 
   base::Status load() {
     ++loads;
-    applier.drop();
+    applier.reset();
     maintenance.reset();
     OSTRAKA_TRY(state.load());
     state.changes.reload();
@@ -116,6 +118,8 @@ class StateMachine::Impl {
       }
       if (!steps.concerns(operation)) [[likely]] {
         OSTRAKA_TRY(operations.read(operation, out));
+      } else if (PastReads::begins(operation.code) && results.size() == size) {
+        return past_reads.read(operation, reader, results);
       } else {
         OSTRAKA_TRY(steps.read(operation, reading, out));
         if (reading.refusal.has_value()) {
@@ -137,6 +141,7 @@ class StateMachine::Impl {
   Sessions sessions;
   Applier applier;
   Maintenance maintenance;
+  PastReads past_reads;
   std::optional<base::Error> failure;
   std::uint64_t loads = 0;
 };
@@ -231,6 +236,8 @@ const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
 
 void StateMachine::let_go() { impl_->state.let_go(); }
 
+std::int64_t StateMachine::history_ms() const { return impl_->state.past.policy_ms(); }
+
 std::uint64_t StateMachine::newest_version() const {
   return impl_->state.applied.index.value() + impl_->state.merge.version_offset;
 }
@@ -292,8 +299,11 @@ std::uint64_t StateMachine::state_hash() {
 }
 
 std::vector<port::FamilyRange> StateMachine::ranges() const {
-  return ranges_with(impl_->state.shard, impl_->state.extent.stored(),
-                     impl_->state.extent.stored_elements());
+  const Extent& extent = impl_->state.extent;
+  if (extent.bounds().has_value() && !extent.stored().empty()) {
+    return ranges_of(impl_->state.shard, *extent.bounds());
+  }
+  return ranges_with(impl_->state.shard, extent.stored(), extent.stored_elements());
 }
 
 base::Status StateMachine::erase(bool is_remembered) {
@@ -375,7 +385,9 @@ void remove_grave(port::WriteBatch& batch, model::ShardId shard) {
 }
 
 std::vector<port::FamilyRange> ranges_of(model::ShardId shard, const model::ShardBounds& bounds) {
-  return ranges_with(shard, {stored_interval(bounds)}, {element_interval(bounds)});
+  return ranges_with(shard, {stored_interval(bounds)},
+                     {element_interval(bounds), former_interval(Former::record, bounds),
+                      former_interval(Former::element, bounds)});
 }
 
 }  // namespace ostraka::kv

@@ -2,6 +2,7 @@
 // it has to see to them. Values.
 #pragma once
 
+#include "codec/past.h"
 #include "codec/transaction.h"
 
 #include <cstdint>
@@ -20,7 +21,11 @@ struct Unfinished {
   // By codec::TransactionName: the keys that wait for its decision.
   std::map<std::string, std::vector<codec::KeyName>> staged;
   // By the same: it has committed, and its keys elsewhere may not know.
-  std::map<std::string, std::vector<codec::KeyName>> committed;
+  struct Commit {
+    std::vector<codec::KeyName> keys;
+    codec::Moment moment = 0;
+  };
+  std::map<std::string, Commit> committed;
   // Names of those that were aborted and could not commit any more anyway.
   std::vector<std::string> aborted;
   // There is something, overdue or not.

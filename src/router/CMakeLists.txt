@@ -13,6 +13,10 @@ ostraka_module(
     internal/command_route.cc
     internal/command_run.cc
     internal/coordinator.cc
+    internal/every_shard.cc
+    internal/moment_fixing.cc
+    internal/sealing.cc
+    internal/snapshot.cc
     internal/emptying.cc
     internal/errands.cc
     internal/flush_scatter.cc
@@ -61,7 +65,12 @@ ostraka_module(
     internal/command_run.h
     internal/context.h
     internal/coordinator.h
+    internal/every_shard.h
+    internal/moment_fixing.h
+    internal/sealing.h
+    internal/snapshot.h
     internal/emptying.h
+    internal/stage_moments.h
     internal/errands.h
     internal/flush_scatter.h
     internal/frames.h

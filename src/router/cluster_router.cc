@@ -127,6 +127,14 @@ std::unique_ptr<Transaction> ClusterRouter::begin_transaction() {
   return impl_->coordinator.is_available() ? open_transaction(impl_->coordinator) : nullptr;
 }
 
+std::unique_ptr<Transaction> ClusterRouter::begin_snapshot(std::optional<base::WallTime> at,
+                                                           base::Duration time_max) {
+  Coordinator& coordinator = impl_->coordinator;
+  return coordinator.is_available()
+             ? open_transaction(coordinator, std::make_shared<Snapshot>(coordinator, at, time_max))
+             : nullptr;
+}
+
 void ClusterRouter::wait(Waiter& waiter) {
   if (model::is_partitioned(waiter.wish.keyspace)) {
     impl_->waits.wait(waiter);

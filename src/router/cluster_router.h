@@ -58,6 +58,8 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   [[nodiscard]] std::unique_ptr<Session> open_session() override;
   [[nodiscard]] bool has_transactions() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_transaction() override;
+  [[nodiscard]] std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> at,
+                                                            base::Duration time_max) override;
   void wait(Waiter& waiter) override;
   void leave(Waiter& waiter) override;
   [[nodiscard]] base::WallTime log_time_now() override;

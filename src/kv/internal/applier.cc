@@ -101,12 +101,19 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   if (header.type == codec::EntryType::merge_shards) {
     OSTRAKA_TRY(prepare_merge(reader, listener));
   }
+  if (state_.past.is_kept() && state_.claims.seal().has_value() &&
+      header.type == codec::EntryType::commands) [[unlikely]] {
+    deliver(listener);
+    OSTRAKA_TRY(flush_copy_.prepare(reader, entry.meta.index));
+  }
   state_.applied.log_time = std::max(state_.applied.log_time, header.log_time);
+  state_.begin_moment();
   sessions_.expire();
   state_.begin_entry();
   switch (header.type) {
     case codec::EntryType::commands:
       OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
+      OSTRAKA_TRY(state_.former.status());
       break;
     case codec::EntryType::register_session:
       if (!header.session.is_none()) {

@@ -6,6 +6,7 @@
 #include "base/result.h"
 #include "codec/entry.h"
 #include "codec/operation.h"
+#include "kv/internal/flush_copy.h"
 #include "kv/internal/sessions.h"
 #include "kv/internal/shard_state.h"
 #include "kv/internal/steps.h"
@@ -22,12 +23,15 @@ namespace ostraka::kv {
 class Applier {
  public:
   Applier(ShardState& state, Steps& steps, Sessions& sessions)
-      : state_(state), steps_(steps), sessions_(sessions) {}
+      : state_(state), steps_(steps), sessions_(sessions), flush_copy_(state) {}
 
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
-  // Forgets results that have not been told.
-  void drop();
+  // Forgets results that have not been told, and what was begun for an entry.
+  void reset() {
+    drop();
+    flush_copy_.reset();
+  }
 
  private:
   // A result that is told behind those before it.
@@ -66,10 +70,12 @@ class Applier {
   [[nodiscard]] base::Status make_room();
   [[nodiscard]] base::Status tell_hash(model::LogIndex index, ApplyListener& listener);
   void deliver(ApplyListener& listener);
+  void drop();
 
   ShardState& state_;
   Steps& steps_;
   Sessions& sessions_;
+  FlushCopy flush_copy_;
   std::vector<codec::Operation> decoded_;
   std::string reply_;
   std::string arena_;  // of results that are not told yet

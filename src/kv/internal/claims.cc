@@ -47,6 +47,7 @@ std::string encode_claimed(const ClaimQueue& queue) {
     writer.varint(claim.version);
     writer.bytes(claim.writes);
     writer.varint(claim.made_bytes);
+    writer.i64(claim.moment);
   }
   return out;
 }
@@ -59,6 +60,7 @@ std::string encode_claimed(const Decision& decision) {
   writer.i64(decision.taken_ms);
   writer.bytes(decision.name);
   writer.bytes(decision.keys);
+  writer.i64(decision.moment);
   return out;
 }
 
@@ -74,6 +76,7 @@ ClaimQueue read_queue(base::Reader& in) {
     claim.version = in.varint();
     claim.writes = in.bytes();
     claim.made_bytes = in.varint();
+    claim.moment = in.i64();
   } while (in.remaining() > 0);
   return queue;
 }
@@ -84,6 +87,7 @@ Decision read_decision(base::Reader& in) {
   decision.taken_ms = in.i64();
   decision.name = in.bytes();
   decision.keys = in.bytes();
+  decision.moment = in.i64();
   return decision;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "codec/past.h"
 #include "model/ids.h"
 #include "port/engine.h"
 
@@ -32,6 +33,7 @@ struct KeyClaim {
   std::uint64_t version = 0;     // of the entry that staged it
   std::string writes = {};       // a command; empty when the key was only read
   std::uint64_t made_bytes = 0;  // of the value that they leave, which may be far more
+  codec::Moment moment = 0;      // of the stage: that of the transaction is not earlier
 
   [[nodiscard]] bool is_staged() const { return !name.empty(); }
 };
@@ -42,7 +44,8 @@ struct Decision {
   std::string name;
   bool is_committed = false;
   std::int64_t taken_ms = 0;
-  std::string keys = {};  // where it has staged something (codec::append_key_name)
+  std::string keys = {};     // where it has staged something (codec::append_key_name)
+  codec::Moment moment = 0;  // of a commit
 };
 
 // How many plain commands were turned away, and at which count it last happened to a key. By it a

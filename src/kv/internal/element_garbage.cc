@@ -21,6 +21,13 @@ constexpr std::uint64_t kPauseMin = 600;
 constexpr std::uint64_t kPausesPerStep = 16;
 
 constexpr char kBehindParts = '\xff';
+// In the place of a part: the moment by which the collection had no key any more.
+constexpr char kOrphanedBy = '\xfe';
+
+// Former rows, of whole keyspaces.
+bool is_behind_elements(base::ByteView row) {
+  return row.size() > versioned::kKeyPrefixBytes && row[versioned::kKeyPrefixBytes] > kElementRow;
+}
 
 // What the rows of this one's collection begin with, and the position in it.
 base::Result<base::ByteView> rows_of(base::ByteView row, std::string& position) {
@@ -83,7 +90,7 @@ base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
     state_.orphans.known().pop_front();
     OSTRAKA_ASSIGN(const bool is_owned, has_owner(rows));
     if (!is_owned) {
-      OSTRAKA_TRY(remove(rows, batch));
+      OSTRAKA_TRY(dispose(rows, batch));
     }
   }
   if (!sweeping_ && pause_ == 0 && state_.orphans.is_doubtful()) {
@@ -112,12 +119,18 @@ base::Status ElementGarbage::sweep(std::size_t budget, port::WriteBatch& batch) 
         from_ = it->key();
         return {};
       }
+      if (const base::ByteView row = it->key(); is_behind_elements(row)) {
+        std::string next;
+        versioned::append_prefix_end(next, versioned::decode_key(row)->prefix);
+        it->seek(next.empty() ? std::string(versioned::kKeyPrefixBytes + 1, '\xff') : next);
+        continue;
+      }
       met_any_ = true;
       OSTRAKA_ASSIGN(const base::ByteView found, rows_of(it->key(), position_));
       std::string rows(found);
       OSTRAKA_ASSIGN(const bool is_owned, has_owner(rows));
       if (!is_owned) {
-        OSTRAKA_TRY(remove(rows, batch));
+        OSTRAKA_TRY(dispose(rows, batch));
       }
       rows.push_back(kBehindParts);
       it->seek(rows);
@@ -153,6 +166,27 @@ base::Result<bool> ElementGarbage::has_owner(base::ByteView rows) {
   }
   OSTRAKA_ASSIGN(const Root root, decode_root(record.value));
   return root.serial == serial && root.home == position_;
+}
+
+// A former record may name it, until the past begins behind the moment at which that was noticed.
+base::Status ElementGarbage::dispose(base::ByteView rows, port::WriteBatch& batch) {
+  const Past& past = state_.past;
+  if (!past.is_kept()) {
+    return remove(rows, batch);
+  }
+  const std::string mark = std::string(rows) + kOrphanedBy;
+  OSTRAKA_ASSIGN(const bool is_marked, state_.engine.get(kElementFamily, mark, record_));
+  if (is_marked && base::Reader(record_).i64() <= past.since()) {
+    return remove(rows, batch);
+  }
+  if (!is_marked) {
+    record_.clear();
+    base::Writer(record_).i64(past.now());
+    batch.put(kElementFamily, mark, record_);
+  }
+  state_.orphans.note_rows();
+  state_.orphans.doubt(state_.stored_index);
+  return {};
 }
 
 base::Status ElementGarbage::remove(base::ByteView rows, port::WriteBatch& batch) {

@@ -32,8 +32,9 @@ class ElementGarbage {
  private:
   [[nodiscard]] base::Result<bool> has_rows() const;
   [[nodiscard]] bool has_known() const;
-  // Both take what the rows of one collection begin with.
+  // All three take what the rows of one collection begin with.
   [[nodiscard]] base::Result<bool> has_owner(base::ByteView rows);
+  [[nodiscard]] base::Status dispose(base::ByteView rows, port::WriteBatch& batch);
   [[nodiscard]] base::Status remove(base::ByteView rows, port::WriteBatch& batch);
   [[nodiscard]] base::Status sweep(std::size_t budget, port::WriteBatch& batch);
   void end_sweep();

@@ -74,7 +74,23 @@ RowWrite& Elements::change(RowWrites::iterator found, base::ByteView row, base::
   return write;
 }
 
+void Elements::keep_former(base::ByteView row, bool is_new) {
+  if (!former_.wants_element(row)) {
+    return;
+  }
+  std::string value;
+  const base::Result<bool> present = is_new ? false : get(row, value);
+  if (present.has_value()) {
+    former_.note_element(row, *present ? std::optional<base::ByteView>(value) : std::nullopt);
+  } else {
+    former_.fail(present.error());
+  }
+}
+
 void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
+  if (former_.is_on()) [[unlikely]] {
+    keep_former(row, is_new);
+  }
   const bool was_absent = (trial_ == nullptr && cache_.written(row, value)) || is_new;
   const std::size_t before = top().size();
   RowWrite& write = change(top().lower_bound(row), row, value);
@@ -85,6 +101,9 @@ void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
 }
 
 void Elements::remove(base::ByteView row) {
+  if (former_.is_on()) [[unlikely]] {
+    keep_former(row, false);
+  }
   if (trial_ == nullptr) {
     cache_.written(row, std::nullopt);
   }
@@ -102,6 +121,9 @@ void Elements::remove(base::ByteView row) {
 // In a shard that was emptied it lies among removed rows, and the engine goes through those beside
 // a walk until it meets something newer.
 void Elements::fence(const std::string& rows) {
+  if (former_.is_on()) [[unlikely]] {
+    former_.note_new_collection(rows);
+  }
   remove(rows);
   remove(rows + '\xff');
 }

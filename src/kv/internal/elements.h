@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "kv/internal/former_rows.h"
 #include "kv/internal/row_cache.h"
 #include "kv/internal/row_walk.h"
 #include "model/ids.h"
@@ -25,8 +26,8 @@ inline constexpr port::Family kElementFamily = port::Family::history;
 
 class Elements final : private RowSource {
  public:
-  Elements(port::Engine& engine, std::size_t cache_bytes, base::Budget* budget)
-      : engine_(engine), cache_(*this, cache_bytes, budget) {}
+  Elements(port::Engine& engine, FormerRows& former, std::size_t cache_bytes, base::Budget* budget)
+      : engine_(engine), former_(former), cache_(*this, cache_bytes, budget) {}
 
   // To be cleared when the engine gets rows of living collections from anybody else.
   [[nodiscard]] RowCache& cache() { return cache_; }
@@ -71,8 +72,10 @@ class Elements final : private RowSource {
   [[nodiscard]] RowWrites& top() { return trial_ != nullptr ? *trial_ : pending_; }
   // `found`: the first of top() that is not in front of the row.
   RowWrite& change(RowWrites::iterator found, base::ByteView row, base::ByteView value);
+  void keep_former(base::ByteView row, bool is_new);
 
   port::Engine& engine_;
+  FormerRows& former_;
   mutable RowCache cache_;
   RowWrites pending_;
   RowWrites leaving_;

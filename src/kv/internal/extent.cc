@@ -3,6 +3,7 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "codec/transaction.h"
+#include "kv/internal/former_key.h"
 #include "versioned/history.h"
 #include "versioned/key.h"
 
@@ -138,6 +139,13 @@ std::vector<std::pair<std::string, std::string>> Extent::stored_elements() const
     return {element_interval(*bounds_)};
   }
   return intervals;  // whole keyspaces, whatever their rows begin with
+}
+
+std::vector<std::pair<std::string, std::string>> Extent::stored_formers() const {
+  if (bounds_.has_value() && !absorbed_) {
+    return {former_interval(Former::record, *bounds_), former_interval(Former::element, *bounds_)};
+  }
+  return stored();
 }
 
 std::pair<std::string, std::string> stored_interval(const model::ShardBounds& bounds) {

@@ -72,6 +72,8 @@ class Extent {
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored() const;
   // Rows of the elements of its collections (collection.h).
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored_elements() const;
+  // Former rows (former_key.h). Of whole keyspaces they lie among the elements.
+  [[nodiscard]] std::vector<std::pair<std::string, std::string>> stored_formers() const;
 
  private:
   [[nodiscard]] bool holds_in_detail(const codec::Operation& operation) const;

@@ -100,11 +100,37 @@ void Keyspaces::flush(model::ShardId shard, model::KeyspaceId keyspace, port::Wr
   store(shard, stored, batch);
 }
 
-void Keyspaces::set_collected(model::ShardId shard, model::KeyspaceId keyspace,
+void Keyspaces::set_collected(model::ShardId shard, versioned::KeyPrefix first_left,
                               port::WriteBatch& batch) {
-  KeyspaceState& state = states_[keyspace];
-  state.collected = state.generation;
-  store(shard, keyspace, batch);
+  states_[first_left.keyspace].collected = first_left.generation;
+  store(shard, first_left.keyspace, batch);
+}
+
+std::string Keyspaces::encode() const {
+  std::string table;
+  base::Writer writer(table);
+  for (const auto& [keyspace, state] : states_) {
+    writer.u32(keyspace.value());
+    writer.u32(state.generation);
+    writer.u32(state.stored_as.value());
+    writer.u64(state.swapped_at);
+  }
+  return table;
+}
+
+base::Result<Keyspaces> Keyspaces::decode(base::ByteView table) {
+  Keyspaces keyspaces;
+  base::Reader in(table);
+  while (in.ok() && in.remaining() > 0) {
+    KeyspaceState& state = keyspaces.states_[model::KeyspaceId(in.u32())];
+    state.generation = in.u32();
+    state.stored_as = model::KeyspaceId(in.u32());
+    state.swapped_at = in.u64();
+  }
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::corruption, "former table of keyspaces");
+  }
+  return keyspaces;
 }
 
 void Keyspaces::store(model::ShardId shard, model::KeyspaceId keyspace,

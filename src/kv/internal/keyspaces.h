@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <utility>
 
 namespace ostraka::kv {
@@ -43,8 +44,13 @@ class Keyspaces {
   // No key of the keyspace has an older version, as clients see it: after a swap each may have
   // another value.
   [[nodiscard]] std::uint64_t swapped_at(model::KeyspaceId keyspace) const;
-  // Everything before the present generation is deleted.
-  void set_collected(model::ShardId shard, model::KeyspaceId keyspace, port::WriteBatch& batch);
+  // Everything before that generation is deleted.
+  void set_collected(model::ShardId shard, versioned::KeyPrefix first_left,
+                     port::WriteBatch& batch);
+  // All but what is collected, which differs between replicas.
+  [[nodiscard]] std::string encode() const;
+  // Errors: corruption.
+  [[nodiscard]] static base::Result<Keyspaces> decode(base::ByteView table);
   [[nodiscard]] const std::map<model::KeyspaceId, KeyspaceState>& all() const { return states_; }
 
  private:

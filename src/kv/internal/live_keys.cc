@@ -69,7 +69,7 @@ base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key
   return present && !state_.expired(lifetime_of(live).end_ms);
 }
 
-base::Result<Slot*> LiveKeys::edit(model::KeyspaceId keyspace, base::ByteView key) {
+base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView key) {
   select(keyspace, key);
   if (Slot* slot = state_.pending.find(key_, hash_); slot != nullptr) {
     return slot;
@@ -95,7 +95,20 @@ base::Result<Slot*> LiveKeys::edit(model::KeyspaceId keyspace, base::ByteView ke
   return &slot;
 }
 
+base::Result<Slot*> LiveKeys::edit_keeping(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(Slot* const slot, slot_of(keyspace, key));
+  state_.former.may_change(*slot);
+  return slot;
+}
+
 Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
+  if (state_.former.is_on()) [[unlikely]] {
+    const base::Result<Slot*> slot = edit_keeping(keyspace, key);
+    if (slot.has_value()) {
+      return **slot;
+    }
+    state_.former.fail(slot.error());
+  }
   select(keyspace, key);
   if (Slot* slot = state_.pending.find(key_, hash_); slot != nullptr) {
     return *slot;
@@ -119,6 +132,9 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_
   }
   if (!slot.dirty || !planted(base::PlantedBug::kv_version_of_first_write)) {
     slot.version = index.value();
+  }
+  if (state_.former.is_on()) [[unlikely]] {
+    state_.former.has_changed(slot);
   }
   slot.present = true;
   slot.dirty = true;
@@ -153,6 +169,9 @@ void LiveKeys::note_change(const Slot& before, bool is_there) {
 void LiveKeys::remove(Slot& slot) {
   if (state_.changes.is_on()) [[unlikely]] {
     note_change(slot, false);
+  }
+  if (state_.former.is_on()) [[unlikely]] {
+    state_.former.has_changed(slot);
   }
   release(slot);
   state_.awaited.note(slot.key);  // consumers of a stream that is gone wait in vain

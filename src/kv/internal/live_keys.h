@@ -30,8 +30,11 @@ class LiveKeys {
   [[nodiscard]] base::Result<bool> find(model::KeyspaceId keyspace, base::ByteView key, Live& live);
   // The slot of a key with what the engine holds; use is_live() before looking into it. Errors as
   // above.
-  [[nodiscard]] base::Result<Slot*> edit(model::KeyspaceId keyspace, base::ByteView key);
-  // The slot of a key that will be written or removed whatever it holds: nothing is read.
+  [[nodiscard]] base::Result<Slot*> edit(model::KeyspaceId keyspace, base::ByteView key) {
+    return state_.former.is_on() ? edit_keeping(keyspace, key) : slot_of(keyspace, key);
+  }
+  // The slot of a key that will be written or removed whatever it holds: nothing is read,
+  // unless the past is kept.
   [[nodiscard]] Slot& overwrite(model::KeyspaceId keyspace, base::ByteView key);
 
   [[nodiscard]] bool is_live(const Slot& slot) const {
@@ -60,6 +63,8 @@ class LiveKeys {
  private:
   // What operations speak of from now on.
   void select(model::KeyspaceId keyspace, base::ByteView key);
+  [[nodiscard]] base::Result<Slot*> slot_of(model::KeyspaceId keyspace, base::ByteView key);
+  [[nodiscard]] base::Result<Slot*> edit_keeping(model::KeyspaceId keyspace, base::ByteView key);
   void note_change(const Slot& before, bool is_there);
   // What the cache or the engine has of the selected key; false when it is absent.
   [[nodiscard]] base::Result<bool> load(CachedRecord& record);

@@ -3,6 +3,7 @@
 #include "codec/operation.h"
 #include "kv/internal/lifetime.h"
 #include "kv/internal/meta_record.h"
+#include "kv/internal/past_view.h"
 #include "kv/internal/stored.h"
 #include "versioned/record.h"
 
@@ -105,7 +106,7 @@ base::Result<Maintenance::Ending> Maintenance::ending_at(base::ByteView index_ke
 base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::size_t max) {
   constexpr std::size_t kStalePerKey = 4;
   constexpr std::size_t kFieldsPerKey = 4;
-  if (max == 0 || now.as_milliseconds() < state_.deadline_min) {
+  if (max == 0 || state_.claims.seal().has_value() || now.as_milliseconds() < state_.deadline_min) {
     return std::string();
   }
   OSTRAKA_TRY(state_.write());  // the index is read from the engine
@@ -150,10 +151,12 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
 // What waits for the engine goes on waiting when there is nothing to do: handed over here, it would
 // be a pause of the reactor at every call.
 base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
+  OSTRAKA_ASSIGN(const bool more_formers, past_.collect(*batch_));
+  OSTRAKA_TRY(write());
   OSTRAKA_ASSIGN(const bool more_elements, collect_elements());
   OSTRAKA_ASSIGN(const bool any, has_garbage());
   if (!any) {
-    return more_elements;
+    return more_elements || more_formers;
   }
   // It may belong to a generation that is collected now, or to a key whose entry is looked at.
   OSTRAKA_TRY(state_.write());
@@ -162,7 +165,7 @@ base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
   std::size_t budget = max_keys;
   OSTRAKA_ASSIGN(const bool more, sweep_index(budget));
   OSTRAKA_TRY(write());
-  return more || more_elements || state_.unindexed.has_value();
+  return more || more_elements || more_formers || state_.unindexed.has_value();
 }
 
 base::Result<bool> Maintenance::collect_elements() {
@@ -221,11 +224,31 @@ base::Status Maintenance::build_index(std::size_t budget) {
   return {};
 }
 
-base::Result<bool> Maintenance::has_garbage() {
+base::Result<std::vector<versioned::KeyPrefix>> Maintenance::old_generations() const {
+  std::vector<versioned::KeyPrefix> found;
   for (const auto& [keyspace, state] : state_.keyspaces.all()) {
     if (state.collected != state.generation) {
-      return true;
+      found.push_back({.keyspace = keyspace, .generation = state.generation});
     }
+  }
+  if (found.empty() || !state_.past.is_kept()) {
+    return found;
+  }
+  OSTRAKA_ASSIGN(const Keyspaces first, keyspaces_at(state_.engine, state_.options,
+                                                     state_.keyspaces, state_.past.since()));
+  for (versioned::KeyPrefix& each : found) {
+    each.generation = first.generation(each.keyspace);
+  }
+  std::erase_if(found, [this](const versioned::KeyPrefix& each) {
+    return each.generation <= state_.keyspaces.all().at(each.keyspace).collected;
+  });
+  return found;
+}
+
+base::Result<bool> Maintenance::has_garbage() {
+  OSTRAKA_ASSIGN(const std::vector<versioned::KeyPrefix> generations, old_generations());
+  if (!generations.empty()) {
+    return true;
   }
   note_indexed(state_.take_first_indexed());
   if (state_.expired(deadline_of(front_))) {
@@ -238,14 +261,14 @@ base::Result<bool> Maintenance::has_garbage() {
 // One removal for all keys of the old generations, however many: a walk through them would read
 // every large value.
 base::Status Maintenance::collect_generations() {
-  for (const auto& [keyspace, state] : state_.keyspaces.all()) {
-    if (state.collected == state.generation) {
-      continue;
-    }
+  OSTRAKA_ASSIGN(const std::vector<versioned::KeyPrefix> generations, old_generations());
+  for (const versioned::KeyPrefix& first_left : generations) {
+    const model::KeyspaceId keyspace = first_left.keyspace;
+    const KeyspaceState& state = state_.keyspaces.all().at(keyspace);
     for (const port::Family family : {port::Family::data, kElementFamily}) {
       port::FamilyRange range{.family = family, .lower = {}, .upper = {}};
       versioned::append_prefix(range.lower, {.keyspace = keyspace, .generation = state.collected});
-      versioned::append_prefix(range.upper, {.keyspace = keyspace, .generation = state.generation});
+      versioned::append_prefix(range.upper, first_left);
       const auto it = state_.engine.iterate(range);
       it->seek_first();
       if (it->valid()) {
@@ -253,7 +276,7 @@ base::Status Maintenance::collect_generations() {
       }
       OSTRAKA_TRY(it->status());
     }
-    state_.keyspaces.set_collected(state_.shard, keyspace, *batch_);
+    state_.keyspaces.set_collected(state_.shard, first_left, *batch_);
   }
   return {};
 }

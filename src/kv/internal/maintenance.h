@@ -1,6 +1,6 @@
 // Work beside apply: finding expired keys for the leader, deleting what nobody can see (keys of old
-// generations, elements without a collection, stale entries of the expiry index), and building that
-// index behind a split.
+// generations, elements without a collection, former rows, stale entries of the expiry index), and
+// building that index behind a split.
 //
 // Its writes to the engine are not in the log: they change nothing that apply or a read can see, so
 // each replica does them when it likes. Every call does bounded work. Threads: the shard's reactor;
@@ -10,18 +10,20 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "kv/internal/element_garbage.h"
+#include "kv/internal/past_garbage.h"
 #include "kv/internal/shard_state.h"
 
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace ostraka::kv {
 
 class Maintenance {
  public:
   explicit Maintenance(ShardState& state)
-      : state_(state), elements_(state), batch_(state.engine.new_batch()) {}
+      : state_(state), elements_(state), past_(state), batch_(state.engine.new_batch()) {}
 
   [[nodiscard]] base::Result<std::string> expired_command(base::WallTime now, std::size_t max);
   // True when there is more to do.
@@ -32,6 +34,7 @@ class Maintenance {
     sweep_from_.clear();
     front_.clear();
     elements_.reset();
+    past_.reset();
   }
 
  private:
@@ -45,6 +48,8 @@ class Maintenance {
   [[nodiscard]] base::Result<bool> has_garbage();
   // Of collections that are gone. True when there is more to do now.
   [[nodiscard]] base::Result<bool> collect_elements();
+  // The first generation that somebody may read, of keyspaces that have earlier ones.
+  [[nodiscard]] base::Result<std::vector<versioned::KeyPrefix>> old_generations() const;
   // Deletes keys of old generations; `budget` shrinks by the keys examined.
   [[nodiscard]] base::Status collect_generations();
   // Examines at most `budget` keys of a shard whose expiry index is not whole.
@@ -57,6 +62,7 @@ class Maintenance {
 
   ShardState& state_;
   ElementGarbage elements_;
+  PastGarbage past_;
   std::unique_ptr<port::WriteBatch> batch_;
   std::string sweep_from_;  // where the next sweep of the index goes on; empty = at the beginning
   // The engine has no entry of the index in front of it. Keys that expire or get a new deadline

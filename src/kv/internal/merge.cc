@@ -73,6 +73,10 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
   build_index_from(state, state.unindexed.has_value() ? std::min(*state.unindexed, begin) : begin);
   // What had expired there must not come back.
   state.applied.log_time = std::max(state.applied.log_time, merge.log_time);
+  Past other;
+  OSTRAKA_TRY(other.load(state.engine, merge.other, merge.log_time));
+  state.past.absorb(std::move(other), state.applied.log_time);
+  state.former.note_news();
   return {};
 }
 

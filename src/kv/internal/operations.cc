@@ -5,6 +5,8 @@
 #include "codec/collection.h"
 #include "codec/transaction.h"
 #include "kv/internal/lifetime.h"
+#include "kv/internal/past_operations.h"
+#include "kv/internal/past_reads.h"
 #include "kv/internal/value_operations.h"
 
 #include <algorithm>
@@ -180,8 +182,13 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
     return script_done(operation, out);
   }
   // The leader's replica runs the one, and the others have their places in a command (steps.h).
-  if (operation.code == OpCode::run_script || codec::is_step(operation.code)) {
+  if (operation.code == OpCode::run_script || codec::is_step(operation.code) ||
+      PastReads::begins(operation.code)) {
     out.failure(Failure::bad_arguments);
+    return {};
+  }
+  if (is_about_past(operation.code)) {
+    perform_about_past(state_, operation, out);
     return {};
   }
   if (operation.code == OpCode::value_of) {

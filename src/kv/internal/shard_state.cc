@@ -29,9 +29,9 @@ ShardState::ShardState(model::ShardId shard_in, port::Engine& engine_in, Session
       engine(engine_in),
       limits(limits_in),
       options(std::move(options_in)),
-      elements(engine_in, options.cache_bytes / kCachePartOfRows, options.cache_budget),
-      cache(options.cache_bytes, options.cache_budget),
       batch(engine_in.new_batch()),
+      elements(engine_in, former, options.cache_bytes / kCachePartOfRows, options.cache_budget),
+      cache(options.cache_bytes, options.cache_budget),
       applied_key_(meta_key(shard_in, MetaKind::applied)),
       leaving_batch_(engine_in.new_batch()) {}
 
@@ -68,6 +68,9 @@ base::Status ShardState::load() {
   OSTRAKA_TRY(load_bounds());
   removals_.fill(applied.index.value() + merge.version_offset);
   OSTRAKA_TRY(claims.load(engine));
+  former.reset();
+  flush_copied_for = {};
+  OSTRAKA_TRY(past.load(engine, shard, applied.log_time));
   return keyspaces.load(engine, shard);
 }
 
@@ -185,7 +188,8 @@ ShardState::Observers ShardState::begin_trying() {
   is_trying_ = true;
   return {.clock = std::exchange(read_clock_, nullptr),
           .is_reading = std::exchange(reading_, false),
-          .notes_changes = changes.exchange_on(false)};
+          .notes_changes = changes.exchange_on(false),
+          .keeps_former = former.exchange_on(false)};
 }
 
 void ShardState::end_trying(const Observers& observers) {
@@ -193,6 +197,13 @@ void ShardState::end_trying(const Observers& observers) {
   read_clock_ = observers.clock;
   reading_ = observers.is_reading;
   changes.exchange_on(observers.notes_changes);
+  former.exchange_on(observers.keeps_former);
+}
+
+void ShardState::keep_keyspaces() {
+  if (former.is_on()) {
+    former.note_keyspaces(formers_of_keyspaces(options.keyspace_first), keyspaces.encode());
+  }
 }
 
 void ShardState::note_removals() {
@@ -241,9 +252,16 @@ void ShardState::remove_all_keys() {
   for (const auto& [lower, upper] : extent.stored()) {
     batch->remove_range(port::Family::data, lower, upper);
   }
-  for (const auto& [lower, upper] : extent.stored_elements()) {
-    batch->remove_range(kElementFamily, lower, upper);
+  if (std::exchange(flush_copied_for, {}) == applied.index.next() && past.is_kept()) {
+    orphans.note_rows();  // former records name them
+    orphans.doubt(applied.index.next());
+  } else {
+    past.begin_anew();
+    for (const auto& [lower, upper] : extent.stored_elements()) {
+      batch->remove_range(kElementFamily, lower, upper);
+    }
   }
+  former.note_flush();
   batch->remove_range(port::Family::expiry, shard_begin(shard), shard_end(shard));
   pending.clear();
   leaving.clear();
@@ -357,6 +375,7 @@ void ShardState::emit_pending() {
   elements.emit(*batch);
   replies.emit(*batch);
   claims.emit(*batch);
+  past.emit(*batch, shard);
   if (emitted_ != applied.index) {
     emit_applied();
   }

@@ -10,9 +10,11 @@
 #include "kv/internal/claims.h"
 #include "kv/internal/elements.h"
 #include "kv/internal/extent.h"
+#include "kv/internal/former_rows.h"
 #include "kv/internal/key_changes.h"
 #include "kv/internal/keyspaces.h"
 #include "kv/internal/meta_record.h"
+#include "kv/internal/past.h"
 #include "kv/internal/pending.h"
 #include "kv/internal/record_cache.h"
 #include "kv/internal/unwritten_replies.h"
@@ -81,6 +83,23 @@ class ShardState {
     pending.begin_entry();
     serials_given_ = 0;
   }
+  // Behind the log time of an entry. The past of a frozen shard stays as its neighbour will find
+  // it.
+  void begin_moment() {
+    if (!extent.frozen()) [[likely]] {
+      past.advance(applied.log_time);
+    }
+    write_at(past.now());
+  }
+  // The moment of the entry's writes from here on.
+  void write_at(codec::Moment moment) {
+    if (past.is_kept() || former.is_on()) [[unlikely]] {
+      former.write_at(past.is_kept() ? moment : 0,
+                      applied.index.next().value() + merge.version_offset);
+    }
+  }
+  // The table of whole keyspaces is about to change.
+  void keep_keyspaces();
   // The version that keys get from the entry; it rises with the log, and over cuts of the shard.
   void set_version(model::LogIndex version) { version_ = version; }
   // The identity of a collection that the entry makes: no other one ever has it.
@@ -126,9 +145,11 @@ class ShardState {
     ReadClock* clock;
     bool is_reading;
     bool notes_changes;
+    bool keeps_former;
   };
   [[nodiscard]] Observers begin_trying();
   void end_trying(const Observers& observers);
+  [[nodiscard]] bool is_trying() const { return is_trying_; }
   // A version that the key with this hash has not been removed behind. No part of the state: by it
   // a reader knows that an absent key was not there in between.
   [[nodiscard]] std::uint64_t last_removal(std::uint64_t hash) const {
@@ -157,6 +178,10 @@ class ShardState {
   Pending pending;
   Pending leaving;      // older than `pending`: what the engine is taking, or refused
   Pending below_trial;  // what is leaving while a trial has its turn (overlay.h); else empty
+  std::unique_ptr<port::WriteBatch> batch;
+  Past past;
+  FormerRows former{batch};
+  model::LogIndex flush_copied_for;  // the entry whose flush has its former rows (flush_copy.h)
   Elements elements;
   Orphans orphans;
   UnwrittenReplies replies{shard};
@@ -165,7 +190,6 @@ class ShardState {
   RecordCache cache;
   AwaitedKeys awaited{keyspaces};
   KeyChanges changes{shard, options.watcher, keyspaces, extent};
-  std::unique_ptr<port::WriteBatch> batch;
   MergeRecord merge;
   Claims claims{shard};
   // Where the building of the expiry index goes on; none: it is whole.

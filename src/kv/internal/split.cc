@@ -38,6 +38,7 @@ void put_beginning(ShardState& state, model::ShardId shard, const model::ShardBo
   put(MetaKind::bounds, record);
   encode_unindexed(bounds.lower, record);
   put(MetaKind::unindexed, record);
+  state.past.copy_to(*state.batch, shard);
   if (state.merge.version_offset != 0) {
     encode_merge_record({.freeze = {}, .version_offset = state.merge.version_offset}, record);
     put(MetaKind::merge, record);

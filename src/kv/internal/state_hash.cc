@@ -112,6 +112,7 @@ base::Result<std::uint64_t> hash_state(ShardState& state, Sessions& sessions) {
     writer.varint(state.merge.version_offset);
     writer.varint(state.merge.freeze.has_value() ? state.merge.freeze->at.value() : 0);
   }
+  writer.raw(state.past.encode());
   chain.add(piece);
   state.claims.visit_rows([&](base::ByteView key, base::ByteView value) {
     writer.bytes(key);

@@ -206,6 +206,7 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
     return {};
   }
   out.ok();
+  tell_moment(out);
   out.raw(tried.results);
   const auto more_lease_ms = std::clamp<std::int64_t>(command.front().number, 0, kMoreLeaseMaxMs);
   const model::KeyspaceId keyspace = state_.extent.bounds()->keyspace;
@@ -224,7 +225,8 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
              .name = std::string(encoded),
              .version = version.value(),
              .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
-             .made_bytes = staged.made_bytes};
+             .made_bytes = staged.made_bytes,
+             .moment = state_.past.now()};
     });
     note_changed(key);  // who waits for an element has to meet the claim, should it stay
   }
@@ -313,6 +315,35 @@ base::Status Steps::perform_timed(Command operations, model::LogIndex version, W
   return status;
 }
 
+void Steps::tell_moment(Writer& out) const {
+  out.integer(state_.past.is_kept() ? state_.past.now() : -state_.past.now());
+}
+
+std::optional<codec::Moment> Steps::take_moment(const Operation& step) {
+  Past& past = state_.past;
+  const codec::Moment latest = std::max(Past::bounded(step.number), past.now());
+  const codec::Moment earliest =
+      step.number2 <= 0 ? past.now() : std::min(step.number2, past.now());
+  if (latest - earliest > codec::kMomentsApartMax &&
+      !planted(base::PlantedBug::kv_merges_any_moment)) {
+    const bool needs_one = past.is_kept() || (step.flags & codec::kNeedsMoment) != 0;
+    return needs_one ? std::nullopt : std::optional(codec::kTimeless);
+  }
+  past.reach(latest);
+  state_.write_at(latest);
+  return std::max(latest, codec::kTimeless);
+}
+
+// One that has no moment was staged before the past was kept here: no reader may see it in part.
+void Steps::write_at(codec::Moment moment) {
+  if (moment <= codec::kTimeless) {
+    state_.past.begin_anew();
+  } else if (!planted(base::PlantedBug::kv_release_at_own_moment)) {
+    state_.past.reach(moment);
+    state_.write_at(Past::bounded(moment));
+  }
+}
+
 // The decision, and this shard's part of the transaction, in one.
 base::Status Steps::commit(Command command, model::LogIndex version, Writer& out) {
   const Operation& step = command.front();
@@ -345,7 +376,13 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
       return {};
     }
   }
+  const std::optional<codec::Moment> moment = take_moment(step);
+  if (!moment.has_value()) {
+    out.failure(Failure::clocks_differ);
+    return {};
+  }
   out.ok();
+  out.integer(*moment);
   OSTRAKA_TRY(perform_timed(operations, version, out));
   for (const Operation& operation : operations) {
     if (state_.claims.has_claims() && !codec::has_no_key(operation.code)) {
@@ -359,7 +396,8 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
     state_.claims.decide(name->id, {.name = std::string(step.key2),
                                     .is_committed = true,
                                     .taken_ms = now_ms(),
-                                    .keys = std::string(step.value)});
+                                    .keys = std::string(step.value),
+                                    .moment = *moment});
   }
   return {};
 }
@@ -381,9 +419,10 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
     return {};
   }
   if (!ends && !is_own) {
-    state_.claims.set_seal(
-        *state_.batch,
-        KeyClaim{.id = name->id, .heard_ms = now_ms(), .name = std::string(step.key2)});
+    state_.claims.set_seal(*state_.batch, KeyClaim{.id = name->id,
+                                                   .heard_ms = now_ms(),
+                                                   .name = std::string(step.key2),
+                                                   .moment = state_.past.now()});
   } else if (ends && is_own) {
     state_.claims.set_seal(*state_.batch, std::nullopt);
     state_.awaited.note_all();
@@ -391,20 +430,25 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
       const Operation flush{.code = OpCode::flush_keyspace, .keyspace = step.keyspace};
       std::string result;
       Writer dropped(result);
+      write_at(step.number);
       OSTRAKA_TRY(operations_.perform_all({&flush, 1}, version, dropped));
+    } else {
+      state_.past.reach(Past::bounded(step.number) + 1);
     }
+    state_.write_at(state_.past.now());
   }
   const bool is_drained = std::ranges::none_of(
       state_.claims.queues(), [](const auto& row) { return row.second.value.front().is_staged(); });
   for (std::size_t i = 0; i < command.size(); ++i) {
     if (ends) {
-      out.ok();
+      is_own ? out.ok() : out.nil();
       continue;
     }
-    out.array(3);
+    out.array(4);
     out.bytes(state_.extent.bounds()->lower);
     out.bytes(state_.extent.bounds()->upper);
     out.integer(is_drained ? 1 : 0);
+    tell_moment(out);
   }
   return {};
 }
@@ -417,7 +461,7 @@ void Steps::settle(const Operation& operation, Writer& out) {
     return;
   }
   const Decision* const decision = state_.claims.find_decision(name->id);
-  out.integer(decision != nullptr && decision->is_committed ? 1 : 0);
+  out.integer(decision != nullptr && decision->is_committed ? decision->moment : 0);
   if (decision == nullptr && now_ms() <= name->deadline_ms) {
     state_.claims.decide(name->id, {.name = std::string(operation.key2), .taken_ms = now_ms()});
   }
@@ -437,16 +481,19 @@ base::Status Steps::release(const Operation& operation, model::LogIndex version)
   const bool is_done = (operation.flags & codec::kReleaseCommitted) != 0;
   const std::string writes = is_done ? own->writes : std::string();
   drop_claim(operation.key, operation.value);
-  if (writes.empty()) {
+  if (!is_done) {
     return {};
   }
-  const auto operations = codec::operations_of(writes);
+  const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);
   if (!operations.has_value() || !std::ranges::all_of(*operations, has_one_key)) {
     return base::fail(base::ErrorCode::corruption, "what a transaction has staged");
   }
   std::string results;  // they were told when it was staged
   Writer dropped(results);
-  return perform_timed(*operations, version, dropped);
+  write_at(operation.number);  // also of a key that was only read: its next write comes later
+  base::Status status = perform_timed(*operations, version, dropped);
+  state_.write_at(state_.past.now());
+  return status;
 }
 
 void Steps::drop_claim(base::ByteView key, base::ByteView id) {
@@ -496,8 +543,9 @@ Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
       continue;
     }
     if (decision.is_committed) {
-      found.committed[decision.name] =
-          codec::decode_key_names(decision.keys).value_or(std::vector<codec::KeyName>());
+      found.committed[decision.name] = {
+          .keys = codec::decode_key_names(decision.keys).value_or(std::vector<codec::KeyName>()),
+          .moment = decision.moment};
     } else if (const auto name = codec::decode_name(decision.name);
                name.has_value() && name->deadline_ms < now.as_milliseconds()) {
       found.aborted.push_back(decision.name);

@@ -52,7 +52,7 @@ class Steps {
     std::optional<codec::Refusal> refusal = {};  // of all of the command
   };
   [[nodiscard]] bool concerns(const Operation& read) const {
-    return state_.claims.has_claims() || codec::is_step(read.code);
+    return state_.claims.has_claims() || read.code >= codec::OpCode::follows;
   }
   // As Operations::read().
   [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out);
@@ -95,6 +95,11 @@ class Steps {
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status release(const Operation& operation, model::LogIndex version);
   [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);
+  // The moment of a commit. None: its shards' clocks are too far apart for one, and it needs one.
+  [[nodiscard]] std::optional<codec::Moment> take_moment(const Operation& step);
+  // Writes from here on are of a transaction that has committed at this moment.
+  void write_at(codec::Moment moment);
+  void tell_moment(Writer& out) const;
   void settle(const Operation& operation, Writer& out);
   // False, with the answer in `out`: a key is another one's, or a guard does not hold.
   [[nodiscard]] base::Result<bool> admits(Command operations, base::ByteView id, Writer& out);

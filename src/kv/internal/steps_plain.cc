@@ -2,6 +2,7 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "kv/internal/overlay.h"
+#include "kv/internal/past_operations.h"
 #include "kv/internal/steps.h"
 
 #include <algorithm>
@@ -23,13 +24,16 @@ codec::Refusal Steps::refusal_for(std::optional<base::ByteView> key) const {
 std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
                                                     std::uint64_t horizon) const {
   const OpCode code = operation.code;
-  // A key at random need not be the latest news; expiry passes by what is staged.
+  // A key at random need not be the latest news.
   if (!state_.claims.has_claims() || codec::has_no_key(code) || code == OpCode::random_key ||
-      code == OpCode::remove_expired || code == OpCode::script_done || code == OpCode::has_turn) {
+      code == OpCode::script_done || code == OpCode::has_turn || is_about_past(code)) {
     return std::nullopt;
   }
   if (state_.claims.seal().has_value()) {
     return base::ByteView();
+  }
+  if (code == OpCode::remove_expired) {
+    return std::nullopt;  // it passes by what is staged
   }
   const bool reads = codec::is_read(code);
   if (codec::is_about_many(code)) {

@@ -242,6 +242,7 @@ void Operations::flush_keyspace(const Operation& operation, Writer& out) {
   if (state_.extent.bounds().has_value()) {
     state_.remove_all_keys();
   } else {
+    state_.keep_keyspaces();
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.batch);
   }
   state_.note_removals();
@@ -252,6 +253,7 @@ void Operations::flush_keyspace(const Operation& operation, Writer& out) {
 
 void Operations::swap_keyspaces(const Operation& operation, Writer& out) {
   if (operation.keyspace != operation.keyspace2) {
+    state_.keep_keyspaces();
     state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index_.value(),
                           *state_.batch);
     state_.note_removals();

@@ -70,7 +70,7 @@ base::Result<CommandRoute> route_of_walk(const ShardMap& map, const codec::Opera
   if (operation.code == OpCode::random_key) {
     return CommandRoute{.shard = {}, .keys = kAllKeys, .draws = true, .walks = true};
   }
-  if (operation.code == OpCode::flush_keyspace) {
+  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::fix_moment) {
     return CommandRoute{.shard = {}, .keys = kAllKeys, .several = true, .walks = true};
   }
   OSTRAKA_ASSIGN(CommandRoute route,

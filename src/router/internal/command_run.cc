@@ -4,6 +4,7 @@
 #include "codec/result_value.h"
 #include "router/internal/claiming.h"
 #include "router/internal/emptying.h"
+#include "router/internal/moment_fixing.h"
 #include "router/internal/two_phases.h"
 #include "router/internal/workspace.h"
 
@@ -103,6 +104,9 @@ void CommandRun::run() {
     empty_keyspaces(
         coordinator_, attempt_, operations_,
         [self = shared_from_this()](Answer answer) { self->on_tried(std::move(answer)); });
+  } else if (only_fixes_moment(operations_)) {
+    fix_moment(coordinator_, attempt_, operations_,
+               [self = shared_from_this()](Answer answer) { self->on_tried(std::move(answer)); });
   } else if (!read_only_ && std::ranges::all_of(operations_, can_be_committed)) {
     run_in_two_phases();
   } else {

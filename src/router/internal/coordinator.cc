@@ -57,24 +57,26 @@ base::Instant Coordinator::background_deadline() {
 
 void Coordinator::release_claims(Attempt& attempt) {
   if (!attempt.claimed.empty()) {
-    release(attempt.id, {attempt.claimed.begin(), attempt.claimed.end()}, 0);
+    release(attempt.id, {attempt.claimed.begin(), attempt.claimed.end()}, {});
     attempt.claimed.clear();
   }
 }
 
-void Coordinator::release(base::ByteView id, std::vector<codec::KeyName> keys, std::uint32_t flags,
+void Coordinator::release(base::ByteView id, std::vector<codec::KeyName> keys, Ending ending,
                           std::move_only_function<void(bool)> done) {
-  tell({.code = codec::OpCode::release, .flags = flags}, std::string(id), std::move(keys),
-       std::move(done));
+  tell({.code = codec::OpCode::release, .flags = ending.flags, .number = ending.moment},
+       std::string(id), std::move(keys), std::move(done));
 }
 
 void Coordinator::release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
-                          std::uint32_t flags, std::move_only_function<void(bool)> done) {
+                          Ending ending, std::move_only_function<void(bool)> done) {
   if (name.seals) {
-    tell({.code = codec::OpCode::seal, .flags = flags | codec::kSealEnds}, codec::encode_name(name),
-         std::move(keys), std::move(done));
+    tell({.code = codec::OpCode::seal,
+          .flags = ending.flags | codec::kSealEnds,
+          .number = ending.moment},
+         codec::encode_name(name), std::move(keys), std::move(done));
   } else {
-    release(name.id, std::move(keys), flags, std::move(done));
+    release(name.id, std::move(keys), ending, std::move(done));
   }
 }
 
@@ -102,12 +104,12 @@ void Coordinator::tell(codec::Operation step, std::string who, std::vector<codec
 
 // Without its record a transaction counts as aborted: it goes only when no key waits for it.
 void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
-                         port::Closure done) {
+                         codec::Moment moment, port::Closure done) {
   if (planted(base::PlantedBug::router_forgets_early)) {
     forget(name);
     forget_now();
   }
-  release(name, std::move(keys), codec::kReleaseCommitted,
+  release(name, std::move(keys), {.flags = codec::kReleaseCommitted, .moment = moment},
           [this, name, then = std::move(done)](bool have_heard) mutable {
             if (have_heard) {
               forget(name);

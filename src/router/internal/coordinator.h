@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/time.h"
+#include "codec/past.h"
 #include "codec/transaction.h"
 #include "router/cluster_router.h"
 #include "router/internal/errands.h"
@@ -31,6 +32,12 @@ struct Attempt {
   bool is_abandoned = false;       // by its client: it need not commit
 };
 
+// What becomes of claims: without anything, they go with what was staged.
+struct Ending {
+  std::uint32_t flags = 0;   // codec::kRelease*
+  codec::Moment moment = 0;  // of a commit
+};
+
 class Coordinator {
  public:
   Coordinator(ShardedContext& context_ref, NodeRouter& home, ShardAccess& shards_ref,
@@ -51,14 +58,14 @@ class Coordinator {
   // Of an attempt that has certainly not committed, or has released what it had staged.
   void release_claims(Attempt& attempt);
   // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
-  void release(base::ByteView id, std::vector<codec::KeyName> keys, std::uint32_t flags,
+  void release(base::ByteView id, std::vector<codec::KeyName> keys, Ending ending,
                std::move_only_function<void(bool)> done = {});
   // The same of what has staged something, or has sealed shards.
-  void release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
-               std::uint32_t flags, std::move_only_function<void(bool)> done = {});
+  void release(const codec::TransactionName& name, std::vector<codec::KeyName> keys, Ending ending,
+               std::move_only_function<void(bool)> done = {});
   // Tells the keys of a transaction that has committed, and then has the decision forgotten.
   void finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
-              port::Closure done = {});
+              codec::Moment moment, port::Closure done = {});
   // Together with others, a little later.
   void forget(const codec::TransactionName& name);
   // Of what nobody waits for.

@@ -48,18 +48,19 @@ void Janitor::look() {
 void Janitor::clear_up(kv::Unfinished unfinished) {
   for (auto& [id, keys] : unfinished.lapsed) {
     if (under_way_.insert(id).second) {
-      coordinator_.release(id, std::move(keys), codec::kReleaseLapsed,
+      coordinator_.release(id, std::move(keys), {.flags = codec::kReleaseLapsed},
                            [this, who = id](bool /*heard*/) { under_way_.erase(who); });
     }
   }
   for (auto& [name, keys] : unfinished.staged) {
     settle(name, std::move(keys));
   }
-  for (auto& [encoded, keys] : unfinished.committed) {
+  for (auto& [encoded, commit] : unfinished.committed) {
     const auto name = codec::decode_name(encoded);
     // Not by the name alone: some of its keys here may be being settled.
     if (std::string mark = encoded + '!'; name.has_value() && under_way_.insert(mark).second) {
-      coordinator_.finish(*name, std::move(keys), [this, mark] { under_way_.erase(mark); });
+      coordinator_.finish(*name, std::move(commit.keys), commit.moment,
+                          [this, mark] { under_way_.erase(mark); });
     }
   }
   for (const std::string& encoded : unfinished.aborted) {
@@ -97,9 +98,10 @@ void Janitor::settle(const std::string& encoded_name, std::vector<codec::KeyName
       return;
     }
     ++coordinator_.context.counters.settled;
-    coordinator_.release(kept->name, std::move(kept->keys),
-                         decision.integer == 1 ? codec::kReleaseCommitted : 0,
-                         [this, kept](bool /*heard*/) { under_way_.erase(kept->encoded); });
+    coordinator_.release(
+        kept->name, std::move(kept->keys),
+        {.flags = decision.integer > 0 ? codec::kReleaseCommitted : 0, .moment = decision.integer},
+        [this, kept](bool /*heard*/) { under_way_.erase(kept->encoded); });
   });
 }
 

@@ -13,9 +13,9 @@ constexpr base::Duration kOpenPatience = base::Duration::milliseconds(2 * codec:
 
 class OpenTransaction final : public Transaction {
  public:
-  explicit OpenTransaction(Coordinator& coordinator)
+  OpenTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
       : workspace_(std::make_shared<Workspace>(coordinator, coordinator.begin_attempt({}),
-                                               kOpenPatience)) {}
+                                               kOpenPatience, std::move(snapshot))) {}
   OpenTransaction(const OpenTransaction&) = delete;
   OpenTransaction& operator=(const OpenTransaction&) = delete;
   ~OpenTransaction() override {
@@ -88,8 +88,9 @@ class OpenTransaction final : public Transaction {
 
 }  // namespace
 
-std::unique_ptr<Transaction> open_transaction(Coordinator& coordinator) {
-  return std::make_unique<OpenTransaction>(coordinator);
+std::unique_ptr<Transaction> open_transaction(Coordinator& coordinator,
+                                              std::shared_ptr<Snapshot> snapshot) {
+  return std::make_unique<OpenTransaction>(coordinator, std::move(snapshot));
 }
 
 }  // namespace ostraka::router

@@ -4,12 +4,14 @@
 #pragma once
 
 #include "router/internal/coordinator.h"
+#include "router/internal/snapshot.h"
 #include "router/router.h"
 
 #include <memory>
 
 namespace ostraka::router {
 
-[[nodiscard]] std::unique_ptr<Transaction> open_transaction(Coordinator& coordinator);
+[[nodiscard]] std::unique_ptr<Transaction> open_transaction(
+    Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot = nullptr);
 
 }  // namespace ostraka::router

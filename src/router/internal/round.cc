@@ -73,15 +73,15 @@ class Round : public std::enable_shared_from_this<Round> {
          .command = base::Buffer::take(command.take()),
          .read_only = request_.read_only,
          .deadline = request_.deadline},
-        [self = shared_from_this(), asked = std::move(part)](const Answer& answer) {
-          self->take(asked, answer);
+        [self = shared_from_this(), shard, asked = std::move(part)](const Answer& answer) {
+          self->take(shard, asked, answer);
           if (--self->open_ == 0) {
             self->go_on();
           }
         });
   }
 
-  void take(const std::vector<std::size_t>& part, const Answer& answer) {
+  void take(model::ShardId shard, const std::vector<std::size_t>& part, const Answer& answer) {
     const bool is_busy = !answer.has_value() && answer.error().code == base::ErrorCode::busy;
     if (coordinator_.errands.has_moved(answer) || (is_busy && request_.is_clearing_up)) {
       left_.insert(left_.end(), part.begin(), part.end());
@@ -106,10 +106,15 @@ class Round : public std::enable_shared_from_this<Round> {
       if (!outcome_.refusal.has_value() || !codec::sole_failure(results).has_value()) {
         outcome_.refusal = *answer;
       }
+      outcome_.refusing.push_back(shard);
       return;
     }
     ++outcome_.commands;
-    results.remove_prefix(request_.first.has_value() ? 1 : 0);
+    if (request_.first.has_value() && request_.first->code == codec::OpCode::stage) {
+      outcome_.moments.note(take_moment(results).value_or(0));
+    } else if (request_.first.has_value()) {
+      results.remove_prefix(1);
+    }
     for (const std::size_t i : part) {
       const base::Result<base::ByteView> value = codec::take_value(results);
       if (!value.has_value()) {

@@ -8,6 +8,7 @@
 #include "base/time.h"
 #include "codec/operation.h"
 #include "router/internal/coordinator.h"
+#include "router/internal/stage_moments.h"
 
 #include <cstddef>
 #include <functional>
@@ -35,6 +36,8 @@ struct RoundOutcome {
   std::optional<base::Error> error;
   // What a shard answered to all of its part: a claim or a guard was in the way.
   std::optional<std::string> refusal;
+  std::vector<model::ShardId> refusing;  // all that have refused
+  StageMoments moments;                  // of stages
 
   [[nodiscard]] bool is_complete() const { return !error.has_value() && !refusal.has_value(); }
 };

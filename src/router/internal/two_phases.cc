@@ -121,6 +121,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
       for (std::size_t i = 0; i < part.size(); ++i) {
         answers_[part[i]] = std::move(outcome.answers[i]);
       }
+      moments_.add(outcome.moments);
       go_on();
     }
   }
@@ -132,6 +133,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     }
     codec::Operation step = commit_step();
     step.value = keys;
+    moments_.put_into(step);
     codec::CommandBuilder command;
     command.add(step);
     for (const std::size_t i : left_) {
@@ -161,6 +163,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
 
   // The releases leave before the answer: the client's next write comes behind them in each log.
   void on_committed(base::ByteView results) {
+    const codec::Moment moment = take_moment(results).value_or(codec::kTimeless);
     for (const codec::KeyName& key : staged_) {
       attempt_->claimed.erase(key);
     }
@@ -174,9 +177,8 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     coordinator_.release_claims(*attempt_);
     if (!staged_.empty()) {
       ++coordinator_.context.counters.transactions;
-      coordinator_.finish(name_, {staged_.begin(), staged_.end()});
+      coordinator_.finish(name_, {staged_.begin(), staged_.end()}, moment);
     }
-    results.remove_prefix(1);
     for (const std::size_t i : left_) {
       answers_[i] = codec::take_value(results).value_or(base::ByteView());
     }
@@ -202,6 +204,8 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     }
     if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
       abort(base::fail(base::ErrorCode::conflict));
+    } else if (is(codec::Failure::clocks_differ)) {
+      abort(base::fail(base::ErrorCode::clocks_differ, "and one of them keeps its past"));
     } else if (is(codec::Failure::too_long)) {
       abort(base::fail(base::ErrorCode::too_large, "the values that it makes in one shard"));
     } else if (is(codec::Failure::too_many_claims)) {
@@ -232,6 +236,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   std::vector<std::string> answers_;  // by operation
   std::vector<std::size_t> left_;     // operations that are not staged
   std::set<codec::KeyName> staged_;   // or perhaps
+  StageMoments moments_;
   unsigned moves_ = 0;
 };
 

@@ -2,6 +2,7 @@
 #include "router/internal/workspace.h"
 
 #include "codec/result_value.h"
+#include "router/internal/snapshot.h"
 #include "router/internal/two_phases.h"
 
 #include <algorithm>
@@ -33,6 +34,7 @@ struct Workspace::Look {
   std::vector<codec::Operation> operations;  // of it
   std::vector<std::string> answers;
   std::vector<Part> parts;
+  std::vector<std::size_t> walks;  // operations that stand first in the request, as they are
   std::deque<std::string> views;
   std::vector<codec::Operation> request;
   base::Instant patient_until;
@@ -41,8 +43,11 @@ struct Workspace::Look {
 };
 
 Workspace::Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                     base::Duration patience)
-    : coordinator_(coordinator), attempt_(std::move(attempt)), patience_(patience) {}
+                     base::Duration patience, std::shared_ptr<Snapshot> snapshot)
+    : coordinator_(coordinator),
+      attempt_(std::move(attempt)),
+      patience_(patience),
+      snapshot_(std::move(snapshot)) {}
 
 Workspace::~Workspace() { coordinator_.context.load.bytes -= bytes_; }
 
@@ -88,8 +93,8 @@ base::Status Workspace::plan(Look& look) {
   for (std::size_t i = 0; i < look.operations.size(); ++i) {
     const codec::Operation& operation = look.operations[i];
     if (codec::is_about_many(operation.code)) {
-      return base::fail(base::ErrorCode::unsupported,
-                        "a transaction over shards has only keys that its commands name");
+      OSTRAKA_TRY(plan_walk(look, i));
+      continue;
     }
     codec::ResultWriter answer(look.answers[i]);
     if (operation.code == OpCode::log_time && !last.has_value()) {
@@ -120,13 +125,29 @@ base::Status Workspace::plan(Look& look) {
   return {};
 }
 
+// What was there at a moment needs no guard.
+base::Status Workspace::plan_walk(Look& look, std::size_t operation) const {
+  const codec::Operation& walk = look.operations[operation];
+  const bool is_in_order =
+      walk.code == OpCode::scan || walk.code == OpCode::scan_reverse || walk.code == OpCode::count;
+  const auto reads = [](const codec::Operation& each) { return codec::is_read(each.code); };
+  if (snapshot_ == nullptr || !is_in_order || has_written_ ||
+      !std::ranges::all_of(look.operations, reads)) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "a transaction over shards has only keys that its commands name");
+  }
+  look.walks.push_back(operation);
+  look.request.push_back(walk);
+  return {};
+}
+
 base::Status Workspace::plan_part(Look& look, Part& part) {
   const auto& [name, key] = *part.key;
   const auto all = [&](auto is) {
     return std::ranges::all_of(part.operations,
                                [&](std::size_t i) { return is(look.operations[i]); });
   };
-  if (all(codec::is_blind)) {
+  if (all(codec::is_blind) && (snapshot_ == nullptr || key.stamp.has_value())) {
     return {};
   }
   part.asked_at = look.request.size();
@@ -163,30 +184,40 @@ base::Status Workspace::plan_part(Look& look, Part& part) {
   return {};
 }
 
-// Who has staged something waits for nobody, so it is soon gone, unless its node is.
 void Workspace::send(std::shared_ptr<Look> look) {
   RoundRequest request{
       .operations = look->request, .read_only = true, .deadline = attempt_->deadline};
-  run_round(coordinator_, std::move(request),
-            [self = shared_from_this(), look = std::move(look)](RoundOutcome outcome) {
-              Coordinator& coordinator = self->coordinator_;
-              const base::Instant until = std::min(look->patient_until, self->attempt_->deadline);
-              if (outcome.error.has_value()) {
-                self->end(*look, std::unexpected(not_committed(*outcome.error)));
-              } else if (!outcome.refusal.has_value()) {
-                self->moments_ += outcome.commands;
-                self->end(*look, self->take(*look, outcome.answers));
-              } else if (coordinator.context.executor.now() + look->pause > until ||
-                         self->attempt_->is_abandoned) {
-                self->end(*look, base::fail(base::ErrorCode::conflict));
-              } else {
-                coordinator.errands.after(look->pause, [self, look] { self->send(look); });
-                look->pause = std::min(look->pause * 2, kLookAgainMax);
-              }
-            });
+  auto then = [self = shared_from_this(), look = std::move(look)](RoundOutcome outcome) {
+    self->on_looked(look, std::move(outcome));
+  };
+  if (snapshot_ == nullptr) {
+    run_round(coordinator_, std::move(request), std::move(then));
+  } else {
+    snapshot_->read(std::move(request), std::move(then));
+  }
+}
+
+// Who has staged something waits for nobody, so it is soon gone, unless its node is.
+void Workspace::on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome) {
+  const base::Instant until = std::min(look->patient_until, attempt_->deadline);
+  if (outcome.error.has_value()) {
+    end(*look, std::unexpected(not_committed(*outcome.error)));
+  } else if (!outcome.refusal.has_value()) {
+    moments_ += outcome.commands;
+    end(*look, take(*look, outcome.answers));
+  } else if (coordinator_.context.executor.now() + look->pause > until || attempt_->is_abandoned) {
+    end(*look, base::fail(base::ErrorCode::conflict));
+  } else {
+    coordinator_.errands.after(look->pause,
+                               [self = shared_from_this(), look] { self->send(look); });
+    look->pause = std::min(look->pause * 2, kLookAgainMax);
+  }
 }
 
 base::Status Workspace::take(Look& look, std::vector<std::string>& results) {
+  for (std::size_t i = 0; i < look.walks.size(); ++i) {
+    look.answers[look.walks[i]] = std::move(results[i]);
+  }
   for (const Part& part : look.parts) {
     if (!part.asked_at.has_value()) {
       for (const std::size_t i : part.operations) {

@@ -26,6 +26,8 @@
 
 namespace ostraka::router {
 
+class Snapshot;  // snapshot.h
+
 // By operation.
 using Answers = base::Result<std::vector<std::string>>;
 using OnAnswers = std::move_only_function<void(Answers)>;
@@ -36,7 +38,9 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   static constexpr std::size_t kWritesOfKeyMax = 1000;
 
   // `patience`: for how long a read waits for writes that another transaction has staged.
-  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, base::Duration patience);
+  // With a `snapshot` it reads as of that, and only keys that it writes must not have changed.
+  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, base::Duration patience,
+            std::shared_ptr<Snapshot> snapshot = nullptr);
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
   ~Workspace();
@@ -69,8 +73,10 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   struct Part;
 
   [[nodiscard]] base::Status plan(Look& look);
+  [[nodiscard]] base::Status plan_walk(Look& look, std::size_t operation) const;
   [[nodiscard]] base::Status plan_part(Look& look, Part& part);
   void send(std::shared_ptr<Look> look);
+  void on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome);
   [[nodiscard]] base::Status take(Look& look, std::vector<std::string>& results);
   [[nodiscard]] base::Status take_view(Look& look, const Part& part, base::ByteView view);
   [[nodiscard]] base::Status note_stamp(Key& key, base::ByteView stamp);
@@ -85,6 +91,7 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   Coordinator& coordinator_;
   const std::shared_ptr<Attempt> attempt_;
   const base::Duration patience_;
+  const std::shared_ptr<Snapshot> snapshot_;
   Keys keys_;
   std::size_t bytes_ = 0;    // counted in the load of the node
   std::size_t moments_ = 0;  // at which shards were read

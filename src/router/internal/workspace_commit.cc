@@ -18,7 +18,8 @@ void Workspace::commit(std::move_only_function<void(base::Status)> done) {
                    : status.error());
     then(std::move(status));
   };
-  const bool is_unchecked = planted(base::PlantedBug::router_reads_unchecked);
+  const bool is_unchecked =
+      snapshot_ != nullptr || planted(base::PlantedBug::router_reads_unchecked);
   // What one shard has answered at once is of one moment.
   if (failure_.has_value() || (!has_written_ && (moments_ <= 1 || is_unchecked))) {
     coordinator_.errands.soon([then = std::move(end), failure = failure_]() mutable {
@@ -71,8 +72,11 @@ void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) 
                           .keyspace = name.keyspace,
                           .number = codec::version_in(key.stamp.value_or(0)),
                           .key = name.key};
-    if (key.stamp.has_value() &&
-        (!key.writes.empty() || !planted(base::PlantedBug::router_reads_unchecked))) {
+    const bool is_guarded =
+        key.writes.empty()
+            ? snapshot_ == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
+            : snapshot_ == nullptr || !planted(base::PlantedBug::router_snapshot_overwrites);
+    if (key.stamp.has_value() && is_guarded) {
       operations.push_back(step);
     }
     bool is_timed = false;

@@ -1,0 +1,45 @@
+#include "kv/internal/past_view.h"
+
+#include "kv/internal/former_key.h"
+
+#include <string>
+
+namespace ostraka::kv {
+
+base::Result<Keyspaces> keyspaces_at(port::Engine& engine, const StateMachineOptions& options,
+                                     const Keyspaces& present, codec::Moment moment) {
+  if (options.learns_bounds) {
+    return present;
+  }
+  std::string encoded;
+  OSTRAKA_ASSIGN(
+      const bool has_changed,
+      find_former(engine, formers_of_keyspaces(options.keyspace_first), moment, encoded));
+  return has_changed ? Keyspaces::decode(decode_former(encoded).value_or("")) : present;
+}
+
+PastView::PastView(port::Engine& real, const StateMachineOptions& options, std::size_t passed_max)
+    : real_engine(real),
+      engine(real, passed_max),
+      state(model::kHomeShard, engine, {},
+            {.keyspace_first = options.keyspace_first,
+             .keyspace_last = options.keyspace_last,
+             .learns_bounds = options.learns_bounds,
+             .cache_bytes = 0,
+             .now = options.now}) {}
+
+base::Status PastView::show(const std::optional<model::ShardBounds>& bounds,
+                            const Keyspaces& present, codec::Moment moment) {
+  engine.set_moment(moment);
+  if (!state.check_epoch().has_value()) {
+    OSTRAKA_TRY(state.load());  // of nothing: it takes up the engine's epoch
+  }
+  state.rests = true;
+  state.clear_caches();
+  state.extent.set_bounds(bounds);
+  state.applied.log_time = base::WallTime::from_milliseconds(moment / codec::kMomentsPerMs);
+  OSTRAKA_ASSIGN(state.keyspaces, keyspaces_at(real_engine, state.options, present, moment));
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,39 @@
+// Seals every shard of some keyspaces, whatever the map says: none of them is split or merged then,
+// and each turns away all that is not of the attempt.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/transaction.h"
+#include "router/internal/coordinator.h"
+#include "router/internal/stage_moments.h"
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <vector>
+
+namespace ostraka::router {
+
+struct SealRequest {
+  codec::TransactionName name;
+  std::set<model::KeyspaceId> keyspaces;  // that are cut
+  bool drains = true;                     // waits until nothing is staged in them
+  base::Instant deadline;
+};
+
+struct Sealed {
+  std::vector<codec::KeyName> shards;  // by where they begin
+  StageMoments moments;
+};
+
+// Of an attempt that seals: the home shard decides it.
+[[nodiscard]] codec::TransactionName sealing_name(Coordinator& coordinator, const Attempt& attempt);
+
+// Errors, all definite: nothing stays sealed.
+void seal_keyspaces(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, SealRequest request,
+                    std::move_only_function<void(base::Result<Sealed>)> done);
+
+}  // namespace ostraka::router
