@@ -172,6 +172,9 @@ ostraka_module(
     field_expiry_test.cc
     model_test.cc
     operations_test.cc
+    past_model_test.cc
+    past_test.cc
+    past_world_test.h
     places_test.cc
     ranks_test.cc
     record_cache_test.cc

@@ -47,7 +47,9 @@ class KeptRows {
 
   World world;
   base::Budget budget;
-  Elements elements{world.engine(), std::size_t{1} << 20, &budget};
+  std::unique_ptr<port::WriteBatch> no_batch;
+  FormerRows former{no_batch};
+  Elements elements{world.engine(), former, std::size_t{1} << 20, &budget};
   std::unique_ptr<port::WriteBatch> batch = world.engine().new_batch();
 };
 

@@ -117,7 +117,7 @@ TEST_F(StepsTest, WhatIsStagedIsAnsweredAtOnceAndDoneAtItsRelease) {
   shard->run(on(OpCode::set, "k", "5"));
   EXPECT_EQ(shard->run({stage(one), on(OpCode::increment, "k", {}, 2), on(OpCode::get, "k"),
                         on(OpCode::list_push, "k", "\1x")}),
-            "ok 7 \"7\" !wrong_type");
+            "ok -1000000000 7 \"7\" !wrong_type");
   EXPECT_THAT(get("k"), is_claimed());
   EXPECT_THAT(shard->run(on(OpCode::set, "k", "0")), is_claimed());
   EXPECT_THAT(shard->run({stage(two), on(OpCode::set, "free", "1"), on(OpCode::get, "k")}),
@@ -141,7 +141,7 @@ TEST_F(StepsTest, AnAbortLeavesNothing) {
 }
 
 TEST_F(StepsTest, AKeyThatWasOnlyReadIsReadByAllAndWrittenByNobody) {
-  EXPECT_EQ(shard->run({stage(one), on(OpCode::check_version, "k")}), "ok nil");
+  EXPECT_EQ(shard->run({stage(one), on(OpCode::check_version, "k")}), "ok -1000000000 nil");
   EXPECT_EQ(get("k"), "nil");
   EXPECT_THAT(shard->run(on(OpCode::set, "k", "1")), is_claimed());
 }
@@ -161,7 +161,7 @@ TEST_F(StepsTest, WhatWritesWillMakeCountsAgainstTheBoundOfClaims) {
   restart_from_engine();
   EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "j", "1")}), "!too_many_claims");
   shard->run(release(one, "k", 0));
-  EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "j", "1")}), "ok ok");
+  EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "j", "1")}), "ok -1000000000 ok");
 }
 
 // Its client has been told that each of them succeeds.
@@ -197,7 +197,7 @@ TEST_F(StepsTest, ReadsThatMayBeOldPassWhatIsStaged) {
 TEST_F(StepsTest, WritesAreDoneAtTheTimeWhenTheyWereStaged) {
   shard->run({expiring("k", "5", 100), expiring("other", "1", 100)});
   EXPECT_EQ(shard->run({stage(one), on(OpCode::increment, "k", {}, 1), on(OpCode::persist, "k")}),
-            "ok 6 1");
+            "ok -1000000000 6 1");
   shard->advance_time(500);
   const auto now = base::WallTime::from_milliseconds(shard->now_ms);
   EXPECT_EQ(shard->machine().expired_command(now, 10),
@@ -210,8 +210,8 @@ TEST_F(StepsTest, WritesAreDoneAtTheTimeWhenTheyWereStaged) {
 
 TEST_F(StepsTest, TheFirstDecisionStands) {
   EXPECT_EQ(shard->run({named(OpCode::commit, one, elsewhere), on(OpCode::set, "a", "1")}),
-            "ok ok");
-  EXPECT_EQ(shard->run(named(OpCode::settle, one)), "1");
+            "ok 1000000000 ok");
+  EXPECT_EQ(shard->run(named(OpCode::settle, one)), "1000000000");
 
   EXPECT_EQ(shard->run(named(OpCode::settle, two)), "0");
   shard->run(on(OpCode::forget, "z", two.id));  // too early: its commit may still come
@@ -219,7 +219,7 @@ TEST_F(StepsTest, TheFirstDecisionStands) {
   EXPECT_THAT(shard->run({named(OpCode::commit, two, elsewhere), on(OpCode::set, "z", "1")}),
               StartsWith("!too_late"));
   EXPECT_EQ(get("z"), "nil");
-  EXPECT_EQ(shard->run(named(OpCode::settle, one)), "1");
+  EXPECT_EQ(shard->run(named(OpCode::settle, one)), "1000000000");
 }
 
 TEST_F(StepsTest, BehindItsDeadlineNothingCommitsAndNoRecordIsNeeded) {
@@ -236,7 +236,8 @@ TEST_F(StepsTest, BehindItsDeadlineNothingCommitsAndNoRecordIsNeeded) {
 TEST_F(StepsTest, ACommitWithKeysOfOneShardLeavesNoRecord) {
   shard->run(claim(one, "a", 1));
   EXPECT_THAT(shard->run({named(OpCode::commit, three), on(OpCode::set, "a", "3")}), is_claimed());
-  EXPECT_EQ(shard->run({named(OpCode::commit, one), on(OpCode::set, "a", "1")}), "ok ok");
+  EXPECT_EQ(shard->run({named(OpCode::commit, one), on(OpCode::set, "a", "1")}),
+            "ok 1000000000 ok");
   EXPECT_FALSE(unfinished().is_anything_left);
 }
 
@@ -244,7 +245,7 @@ TEST_F(StepsTest, TheOlderGoesFirstButPassesNothingThatIsStaged) {
   EXPECT_EQ(shard->run(claim(three, "k", 30)), "1");
   EXPECT_EQ(shard->run(claim(two, "k", 20)), "1");
   EXPECT_THAT(shard->run({stage(three), on(OpCode::set, "k", "3")}), is_claimed());
-  EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "k", "2")}), "ok ok");
+  EXPECT_EQ(shard->run({stage(two), on(OpCode::set, "k", "2")}), "ok -1000000000 ok");
   EXPECT_EQ(shard->run(claim(one, "k", 10)), "0");
   restart_from_engine();
 
@@ -393,7 +394,7 @@ TEST_F(StepsTest, ASplitAndAMergeCarryClaimsAndDecisions) {
 
   const std::unique_ptr<Replica> child = open_piece(kSecond);
   EXPECT_THAT(child->read(on(OpCode::get, "y")), is_claimed());
-  EXPECT_EQ(child->run(named(OpCode::settle, two)), "1");
+  EXPECT_EQ(child->run(named(OpCode::settle, two)), "1000000000");
   child->run(release(one, "y"));
 
   shard->told.others[kSecond] = &child->machine();
@@ -411,7 +412,7 @@ TEST_F(StepsTest, ASplitAndAMergeCarryClaimsAndDecisions) {
   restart_from_engine();
   EXPECT_EQ(get("y"), "\"1\"");
   EXPECT_THAT(get("x"), is_claimed());
-  EXPECT_EQ(shard->run(named(OpCode::settle, two)), "1");
+  EXPECT_EQ(shard->run(named(OpCode::settle, two)), "1000000000");
   shard->run(release(three, "x"));
   EXPECT_EQ(get("x"), "\"3\"");
 }
@@ -436,7 +437,7 @@ TEST_F(StepsTest, ASealTurnsAllAwayLetsWhatIsStagedEndAndKeepsTheBounds) {
   const Who flusher('f', {}, true);
   const Who rival('r', {}, true);
   shard->run({stage(one), on(OpCode::set, "k", "1")});
-  EXPECT_EQ(shard->run(seal(flusher)), "[\"\", \"\", 0]");
+  EXPECT_EQ(shard->run(seal(flusher)), "[\"\", \"\", 0, -1000000000]");
   restart_from_engine();
   EXPECT_THAT(shard->run(seal(rival)), is_claimed());
   shard->run(seal(rival, codec::kSealEnds | codec::kReleaseCommitted));
@@ -446,7 +447,7 @@ TEST_F(StepsTest, ASealTurnsAllAwayLetsWhatIsStagedEndAndKeepsTheBounds) {
   EXPECT_TRUE(shard->told.splits.empty());
 
   shard->run(release(one, "k"));
-  EXPECT_EQ(shard->run(seal(flusher)), "[\"\", \"\", 1]");
+  EXPECT_EQ(shard->run(seal(flusher)), "[\"\", \"\", 1, -1000000000]");
   shard->advance_time(codec::kSealLeaseMs);
   EXPECT_TRUE(unfinished().staged.contains(flusher.name));
   shard->run(seal(flusher, codec::kSealEnds));

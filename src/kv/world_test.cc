@@ -71,7 +71,11 @@ constexpr std::array kFailureNames = {"",
                                       "claimed",
                                       "too_late",
                                       "too_many_claims",
-                                      "several_shards"};
+                                      "several_shards",
+                                      "past_is_gone",
+                                      "not_closed",
+                                      "clocks_differ",
+                                      "gate_closed"};
 
 std::string next_text(codec::ResultReader& reader) {
   codec::ResultValue value;
