@@ -35,6 +35,11 @@ inline constexpr std::uint32_t kClaimPassing = 1;
 inline constexpr std::uint32_t kReleaseCommitted = 1;  // what was staged is done
 inline constexpr std::uint32_t kReleaseLapsed = 2;     // only if it is overdue and not staged
 inline constexpr std::uint32_t kSealEnds = 4;
+// seal: the keys stay when it is committed. The last seal of a transaction counts.
+inline constexpr std::uint32_t kSealKeeps = 16;
+// `number` of a scan or count in a transaction: it is no step of a walk, but wants all keys at
+// once.
+inline constexpr std::int64_t kAllAtOnce = 1'000'000;
 
 // Claims that were not made again for so long, by log time, may be taken away. Shorter: the keys of
 // a node that died are free sooner, and a transaction that is only slow has to begin again.

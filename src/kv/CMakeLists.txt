@@ -55,6 +55,7 @@ ostraka_module(
     internal/overlay.cc
     internal/steps.cc
     internal/steps_plain.cc
+    internal/steps_seal.cc
     internal/state_hash.cc
     internal/transfer_operations.cc
     internal/unwritten_replies.cc

@@ -206,8 +206,14 @@ TEST_F(PastTest, TheKeysOfALargeFlushAreKeptSomeAtATime) {
   }
   set_policy(*shard, kHourMs);
   shard->advance_time(1);
+  ASSERT_TRUE(shard->machine().write_out().has_value());
+  world.checkpoint();
   EXPECT_GE(flush_piece(*shard, now()), 3);
   shard->advance_time(1);
+  // A node that starts applies its log in one go.
+  shard->stop();
+  world.crash();
+  shard->restart();
   EXPECT_EQ(text_of(read_as_of(*shard, now() - 1001, on(OpCode::count, ""))), "20");
   EXPECT_EQ(text_of(read_as_of(*shard, now() - 1000, on(OpCode::count, ""))), "0");
 }

@@ -87,10 +87,12 @@ inline std::size_t rows_in_history(World& world) {
 // As the applier is asked by a replica: again while it is busy. Returns how often it was.
 inline int run_patiently(Replica& shard, const Operation& operation) {
   shard.append({}, {command({operation})});
+  shard.told.is_patient = true;
   int busy = 0;
   while (!shard.machine().apply({&shard.log().back(), 1}, shard.told).has_value() && busy < 1000) {
     ++busy;
   }
+  shard.told.is_patient = false;
   return busy;
 }
 

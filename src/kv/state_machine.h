@@ -109,6 +109,8 @@ class ApplyListener {
   }
   // It has them: the state machine of `right` has to let_go() before it does anything else.
   virtual void on_absorbed(model::ShardId /*right*/) {}
+  // Whether apply() may say `busy` in the middle of long work, to be called again soon.
+  [[nodiscard]] virtual bool lets_pause() const { return false; }
 };
 
 // What the engine's checkpoint says about a shard.

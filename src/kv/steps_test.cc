@@ -458,5 +458,29 @@ TEST_F(StepsTest, ASealTurnsAllAwayLetsWhatIsStagedEndAndKeepsTheBounds) {
   EXPECT_EQ(get("k"), "nil");
 }
 
+// Whoever ends the seal knows nothing but its name, as the leader does when a node has died.
+TEST_F(StepsTest, WhatIsStagedUnderASealEndsWithItBehindTheFlush) {
+  const Who owner('o', "", true);
+  shard->run({on(OpCode::set, "k", "old"), on(OpCode::set, "other", "old")});
+  EXPECT_THAT(shard->run({stage(owner), on(OpCode::set, "k", "new")}), StartsWith("!too_late"));
+  for (const std::uint32_t end : {0U, codec::kReleaseCommitted}) {
+    shard->run(seal(owner, codec::kSealKeeps));
+    const Operation pass = on(OpCode::walk_past, "", owner.id);
+    EXPECT_EQ(read_all({pass, on(OpCode::get, "k")}), "\"old\"");
+    EXPECT_THAT(shard->run({stage(one), on(OpCode::set, "j", "1")}), is_claimed());
+    shard->run(seal(owner));
+    EXPECT_THAT(shard->run({stage(owner), on(OpCode::set, "k", "new")}), StartsWith("ok"));
+    restart_from_engine();
+    shard->advance_time(codec::kClaimLeaseMs);
+    EXPECT_TRUE(unfinished().staged.empty());
+    shard->run(seal(owner, codec::kSealEnds | end));
+    EXPECT_EQ(get("k"), end == 0 ? "\"old\"" : "\"new\"");
+    EXPECT_EQ(get("other"), end == 0 ? "\"old\"" : "nil");
+  }
+  shard->run(seal(owner, codec::kSealKeeps));
+  shard->run(seal(owner, codec::kSealEnds | codec::kReleaseCommitted));
+  EXPECT_EQ(get("k"), "\"new\"");
+}
+
 }  // namespace
 }  // namespace ostraka::kv::testing

@@ -183,8 +183,10 @@ class Told final : public ApplyListener {
   }
   base::Status prepare_absorb(model::ShardId right, model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId right) override;
+  [[nodiscard]] bool lets_pause() const override { return is_patient; }
 
   std::map<model::ShardId, StateMachine*> others;  // that may be absorbed
+  bool is_patient = false;
   std::vector<std::string> results;
   std::vector<std::uint64_t> serials;
   std::vector<std::uint64_t> hashes;

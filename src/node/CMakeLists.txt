@@ -143,6 +143,7 @@ ostraka_module(
     node_test.cc
     node_world_test.h
     open_transactions_test.cc
+    sealing_transactions_test.cc
     peer_watch_test.cc
     placing_test.cc
     read_spread_test.cc

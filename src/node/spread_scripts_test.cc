@@ -39,10 +39,9 @@ TEST_F(SpreadScripts, KeysMayLieAnywhere) {
             "OK");
   EXPECT_THAT(pipeline(2, {"GET a", "SELECT 2", "GET home",
                            eval("redis.call('SELECT', 17) return redis.call('GET', 'a')")}),
-              ElementsAre("2", "OK", "x", HasSubstr("call it in one of them")));
-  EXPECT_THAT(say(0, eval("return redis.call('DBSIZE')", "2 a b")), HasSubstr("0 to 15 only"));
-  EXPECT_THAT(say(0, eval("redis.call('SELECT', 0) return redis.call('FLUSHALL')", "2 a b")),
-              HasSubstr("does not work in a transaction over shards"));
+              ElementsAre("2", "OK", "x", "2"));
+  EXPECT_THAT(say(0, eval("redis.call('SELECT', 0) return redis.call('DBSIZE')", "2 a b")),
+              HasSubstr("does not work in databases 0 to 15 in a script over shards"));
 }
 
 TEST_F(SpreadScripts, CommandsOfSeveralKeysAndOfSeveralSteps) {
@@ -53,9 +52,6 @@ TEST_F(SpreadScripts, CommandsOfSeveralKeysAndOfSeveralSteps) {
                         "return redis.call('SORT', 'c', 'BY', 'b*', 'GET', 'c*')",
                         "1 a")),
             "y x");
-  EXPECT_THAT(
-      pipeline(2, {"SELECT 0", "SET k 1", eval("return redis.call('MOVE', 'k', 17)"), "GET k"}),
-      ElementsAre("OK", "OK", StartsWith("-CROSSSLOT"), "1"));
 }
 
 TEST_F(SpreadScripts, FunctionsAreCalledInDatabasesThatAreCut) {

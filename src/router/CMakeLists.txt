@@ -43,6 +43,8 @@ ostraka_module(
     internal/workspace.cc
     internal/workspace_command.cc
     internal/workspace_commit.cc
+    internal/workspace_many.cc
+    internal/workspace_walk.cc
     internal/write_path.cc
     node_router.cc
     shard_map.cc
@@ -94,6 +96,8 @@ ostraka_module(
     internal/wait_frames.h
     internal/wait_path.h
     internal/workspace.h
+    internal/workspace_walk.h
+    internal/home_script.h
     internal/write_path.h
     internal/write_queue_time.h
   DEPS base model port codec protocol/core kv replica peer

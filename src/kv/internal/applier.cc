@@ -103,8 +103,7 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
   }
   if (state_.past.is_kept() && state_.claims.seal().has_value() &&
       header.type == codec::EntryType::commands) [[unlikely]] {
-    deliver(listener);
-    OSTRAKA_TRY(flush_copy_.prepare(reader, entry.meta.index));
+    OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
   state_.applied.log_time = std::max(state_.applied.log_time, header.log_time);
   state_.begin_moment();
@@ -206,6 +205,20 @@ base::Status Applier::prepare_merge(codec::EntryReader reader, ApplyListener& li
   deliver(listener);  // in the order of the log
   OSTRAKA_TRY(state_.write());
   return listener.prepare_absorb(merge.other, merge.frozen_at);
+}
+
+base::Status Applier::prepare_flush(const codec::EntryReader& reader, model::LogIndex index,
+                                    ApplyListener& listener) {
+  deliver(listener);
+  for (;;) {
+    OSTRAKA_ASSIGN(const bool is_done, flush_copy_.step(reader, index));
+    if (is_done) {
+      return {};
+    }
+    if (listener.lets_pause()) {
+      return base::fail(base::ErrorCode::busy, "the keys of a flush are being kept");
+    }
+  }
 }
 
 base::Status Applier::merge_shards(codec::EntryReader& reader, model::LogIndex index,

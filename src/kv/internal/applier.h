@@ -57,6 +57,8 @@ class Applier {
                                          ApplyListener& listener);
   // What an entry wants that has to wait for another shard is asked before anything of it is done.
   [[nodiscard]] base::Status prepare_merge(codec::EntryReader reader, ApplyListener& listener);
+  [[nodiscard]] base::Status prepare_flush(const codec::EntryReader& reader, model::LogIndex index,
+                                           ApplyListener& listener);
   [[nodiscard]] base::Status merge_shards(codec::EntryReader& reader, model::LogIndex index,
                                           ApplyListener& listener);
   // Executes one command into reply_; empty when it cannot be decoded.

@@ -21,7 +21,7 @@ codec::Moment FlushCopy::moment_in(codec::EntryReader commands) const {
     codec::Operation first;
     if (codec::CommandReader(command).next(first).value_or(false) &&
         first.code == codec::OpCode::seal && (first.flags & kFlushes) == kFlushes &&
-        first.key2 == seal->name) {
+        first.key2 == seal->name && !seal->writes.empty()) {
       return Past::bounded(first.number);
     }
   }
@@ -29,10 +29,10 @@ codec::Moment FlushCopy::moment_in(codec::EntryReader commands) const {
 }
 
 // Should the entry not do it, being sent out of turn, a later one will, at the same moment.
-base::Status FlushCopy::prepare(codec::EntryReader commands, model::LogIndex index) {
+base::Result<bool> FlushCopy::step(codec::EntryReader commands, model::LogIndex index) {
   const codec::Moment moment = moment_in(commands);
   if (moment <= codec::kTimeless || !state_.extent.bounds().has_value()) {
-    return {};
+    return true;
   }
   OSTRAKA_TRY(state_.write());
   if (std::exchange(index_, index) != index) {
@@ -51,10 +51,10 @@ base::Status FlushCopy::prepare(codec::EntryReader commands, model::LogIndex ind
   OSTRAKA_TRY(state_.engine.write(*batch));
   if (it->valid()) {
     from_ = it->key();
-    return base::fail(base::ErrorCode::busy, "the keys of a flush are being kept");
+    return false;
   }
   state_.flush_copied_for = index;
-  return {};
+  return true;
 }
 
 }  // namespace ostraka::kv

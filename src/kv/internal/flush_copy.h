@@ -19,9 +19,9 @@ class FlushCopy {
  public:
   explicit FlushCopy(ShardState& state) : state_(state) {}
 
-  // Before the commands of the entry at `index` of a shard that is sealed. Errors: busy, until it
-  // is done; io_error, disk_full, corruption.
-  [[nodiscard]] base::Status prepare(codec::EntryReader commands, model::LogIndex index);
+  // Before the commands of the entry at `index` of a shard that is sealed. False: there is more to
+  // do. Errors: those of the engine.
+  [[nodiscard]] base::Result<bool> step(codec::EntryReader commands, model::LogIndex index);
   void reset() { index_ = {}; }
 
  private:

@@ -117,7 +117,7 @@ bool PastReads::is_undecided(const codec::Operation& operation, codec::Moment mo
   const auto may_write = [moment](const KeyClaim& claim) {
     return !claim.writes.empty() && claim.moment <= moment;
   };
-  if (claims.seal().has_value() && claims.seal()->moment <= moment) {
+  if (claims.seal().has_value() && may_write(*claims.seal())) {
     return true;
   }
   if (codec::is_about_many(operation.code)) {

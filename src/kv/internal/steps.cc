@@ -71,9 +71,12 @@ bool is_well_formed(Steps::Command command, bool is_piece) {
     case OpCode::stage:
       return is_piece && std::ranges::all_of(command.subspan(1), has_one_key);
     case OpCode::commit:
-      return std::ranges::all_of(
-          command.subspan(1),
-          is_piece || (first.flags & codec::kAsViewed) != 0 ? can_be_tried : can_be_committed);
+      return std::ranges::all_of(command.subspan(1), [&](const codec::Operation& each) {
+        const bool is_viewed = (first.flags & codec::kAsViewed) != 0;
+        return is_piece || (is_viewed && each.code != OpCode::flush_keyspace)
+                   ? can_be_tried(each)
+                   : can_be_committed(each);
+      });
     default:
       return false;
   }
@@ -165,7 +168,7 @@ void Steps::claim(const Operation& operation, Writer& out) {
 }
 
 base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& out) {
-  if (state_.claims.seal().has_value()) {
+  if (state_.claims.seal().has_value() && state_.claims.seal()->id != id) {
     codec::write_refusal(refusal_for(base::ByteView()), out);
     return false;
   }
@@ -194,6 +197,10 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   const auto name = codec::decode_name(encoded);
   if (!name.has_value() || state_.claims.bytes() > kClaimedBytesMax) {
     out.failure(name.has_value() ? Failure::too_many_claims : Failure::bad_arguments);
+    return {};
+  }
+  if (name->seals && !state_.claims.seal().has_value()) {  // nothing would ever end it
+    tell_too_late(out);
     return {};
   }
   OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
@@ -315,6 +322,12 @@ base::Status Steps::perform_timed(Command operations, model::LogIndex version, W
   return status;
 }
 
+void Steps::tell_too_late(Writer& out) const {
+  std::string time;
+  base::Writer(time).i64(now_ms());
+  out.failure(Failure::too_late, time);
+}
+
 void Steps::tell_moment(Writer& out) const {
   out.integer(state_.past.is_kept() ? state_.past.now() : -state_.past.now());
 }
@@ -356,9 +369,7 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
   const bool is_settled = state_.claims.find_decision(name->id) != nullptr &&
                           !planted(base::PlantedBug::kv_decided_twice);
   if (is_settled || (!step.value.empty() && now_ms() > name->deadline_ms)) {
-    std::string time;
-    base::Writer(time).i64(now_ms());
-    out.failure(Failure::too_late, time);
+    tell_too_late(out);
     return {};
   }
   OSTRAKA_ASSIGN(const bool admitted, admits(operations, name->id, out));
@@ -398,57 +409,6 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
                                     .taken_ms = now_ms(),
                                     .keys = std::string(step.value),
                                     .moment = *moment});
-  }
-  return {};
-}
-
-// What is staged goes on to its end, and nothing new is: only then is it clear what the flush comes
-// behind.
-base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) {
-  const Operation& step = command.front();
-  const auto name = codec::decode_name(step.key2);
-  const std::optional<KeyClaim>& present = state_.claims.seal();
-  const bool is_own = present.has_value() && present->name == step.key2;
-  const bool ends = (step.flags & codec::kSealEnds) != 0;
-  if (!name.has_value()) {
-    out.failure(Failure::bad_arguments);
-    return {};
-  }
-  if (!ends && present.has_value() && !is_own) {
-    codec::write_refusal(refusal_for(base::ByteView()), out);
-    return {};
-  }
-  if (!ends && !is_own) {
-    state_.claims.set_seal(*state_.batch, KeyClaim{.id = name->id,
-                                                   .heard_ms = now_ms(),
-                                                   .name = std::string(step.key2),
-                                                   .moment = state_.past.now()});
-  } else if (ends && is_own) {
-    state_.claims.set_seal(*state_.batch, std::nullopt);
-    state_.awaited.note_all();
-    if ((step.flags & codec::kReleaseCommitted) != 0) {
-      const Operation flush{.code = OpCode::flush_keyspace, .keyspace = step.keyspace};
-      std::string result;
-      Writer dropped(result);
-      write_at(step.number);
-      OSTRAKA_TRY(operations_.perform_all({&flush, 1}, version, dropped));
-    } else {
-      state_.past.reach(Past::bounded(step.number) + 1);
-    }
-    state_.write_at(state_.past.now());
-  }
-  const bool is_drained = std::ranges::none_of(
-      state_.claims.queues(), [](const auto& row) { return row.second.value.front().is_staged(); });
-  for (std::size_t i = 0; i < command.size(); ++i) {
-    if (ends) {
-      is_own ? out.ok() : out.nil();
-      continue;
-    }
-    out.array(4);
-    out.bytes(state_.extent.bounds()->lower);
-    out.bytes(state_.extent.bounds()->upper);
-    out.integer(is_drained ? 1 : 0);
-    tell_moment(out);
   }
   return {};
 }
@@ -527,7 +487,9 @@ Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
     for (const KeyClaim& claim : row.value) {
       auto& kind = claim.is_staged() ? found.staged : found.lapsed;
       const std::string& who = claim.is_staged() ? claim.name : claim.id;
-      if (claim.heard_ms <= overdue && (kind.size() < max || kind.contains(who))) {
+      const bool ends_with_seal = claims.seal().has_value() && claims.seal()->id == claim.id;
+      if (claim.heard_ms <= overdue && !ends_with_seal &&
+          (kind.size() < max || kind.contains(who))) {
         kind[who].push_back({.keyspace = state_.extent.bounds()->keyspace, .key = key});
       }
     }

@@ -49,6 +49,7 @@ class Steps {
     bool heeds_claims = true;
     // A walk does not wait for what was staged later.
     std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
+    base::ByteView id = {};  // of a transaction, whose own seal is not in its way
     std::optional<codec::Refusal> refusal = {};  // of all of the command
   };
   [[nodiscard]] bool concerns(const Operation& read) const {
@@ -81,12 +82,17 @@ class Steps {
   [[nodiscard]] base::Status execute_plain(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] bool turn_away_script(const Operation& done, Writer& out);
   [[nodiscard]] std::optional<base::ByteView> key_in_the_way(const Operation& operation,
-                                                             std::uint64_t horizon) const;
+                                                             const Reading& reading) const;
   [[nodiscard]] std::uint64_t last_refusal(Command command) const;
   void note_refusal(Command command, std::uint64_t count);
   // Without a key: of a command that follows one that was turned away.
   [[nodiscard]] codec::Refusal refusal_for(std::optional<base::ByteView> key) const;
   [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
+
+  // steps_seal.cc
+  [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] base::Status end_seal(const Operation& step, base::ByteView id,
+                                      model::LogIndex version);
 
   // steps.cc
   void claim(const Operation& operation, Writer& out);
@@ -94,12 +100,12 @@ class Steps {
   [[nodiscard]] base::Result<Tried> try_out(Command operations);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status release(const Operation& operation, model::LogIndex version);
-  [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);
   // The moment of a commit. None: its shards' clocks are too far apart for one, and it needs one.
   [[nodiscard]] std::optional<codec::Moment> take_moment(const Operation& step);
   // Writes from here on are of a transaction that has committed at this moment.
   void write_at(codec::Moment moment);
   void tell_moment(Writer& out) const;
+  void tell_too_late(Writer& out) const;
   void settle(const Operation& operation, Writer& out);
   // False, with the answer in `out`: a key is another one's, or a guard does not hold.
   [[nodiscard]] base::Result<bool> admits(Command operations, base::ByteView id, Writer& out);

@@ -22,14 +22,14 @@ codec::Refusal Steps::refusal_for(std::optional<base::ByteView> key) const {
 // A read has to wait for writes that are staged: they may be committed, and seen elsewhere. A write
 // waits for whoever has the key to itself.
 std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
-                                                    std::uint64_t horizon) const {
+                                                    const Reading& reading) const {
   const OpCode code = operation.code;
   // A key at random need not be the latest news.
   if (!state_.claims.has_claims() || codec::has_no_key(code) || code == OpCode::random_key ||
       code == OpCode::script_done || code == OpCode::has_turn || is_about_past(code)) {
     return std::nullopt;
   }
-  if (state_.claims.seal().has_value()) {
+  if (state_.claims.seal().has_value() && state_.claims.seal()->id != reading.id) {
     return base::ByteView();
   }
   if (code == OpCode::remove_expired) {
@@ -39,7 +39,7 @@ std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
   if (codec::is_about_many(code)) {
     for (const auto& [key, row] : state_.claims.queues()) {
       const KeyClaim& first = row.value.front();
-      if (reads ? !first.writes.empty() && first.version <= horizon : first.is_staged()) {
+      if (reads ? !first.writes.empty() && first.version <= reading.horizon : first.is_staged()) {
         return key;
       }
     }
@@ -130,7 +130,7 @@ base::Status Steps::execute_plain(Command command, model::LogIndex version, Writ
     }
   }
   for (const Operation& operation : command) {
-    if (const auto key = key_in_the_way(operation, Reading().horizon); key.has_value()) {
+    if (const auto key = key_in_the_way(operation, Reading()); key.has_value()) {
       note_refusal(command, state_.claims.refusals.add());
       codec::write_refusal(refusal_for(key), out);
       return {};
@@ -145,13 +145,14 @@ base::Status Steps::read(const Operation& operation, Reading& reading, Writer& o
   }
   if (operation.code == OpCode::walk_past) {
     reading.horizon = static_cast<std::uint64_t>(operation.number);
+    reading.id = operation.value;
     return {};
   }
   if (operation.code == OpCode::has_turn) {
     out.integer(has_turn(operation.key, operation.value) ? 1 : 0);
     return {};
   }
-  if (const auto key = key_in_the_way(operation, reading.horizon);
+  if (const auto key = key_in_the_way(operation, reading);
       key.has_value() && reading.heeds_claims) {
     reading.refusal = refusal_for(key);
     return {};

@@ -103,6 +103,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] base::Status prepare_absorb(model::ShardId right,
                                             model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId right) override { parts_.host.on_absorbed(parts_.shard, right); }
+  [[nodiscard]] bool lets_pause() const override { return true; }
 
   // ApplyObserver
   void on_applied(model::LogIndex index) override;

@@ -125,8 +125,7 @@ base::Status ScriptRound::begin_script(base::ByteView command) {
   const Options& options = env_.options;
   view_ = std::make_unique<ScriptView>(
       *trial_, log_time_,
-      options.request_bytes_max - std::min(options.entry_bytes_max, options.request_bytes_max / 2),
-      is_cut);
+      options.request_bytes_max - std::min(options.entry_bytes_max, options.request_bytes_max / 2));
   run_ = env_.runner.begin(script.keyspace, script.value, *view_);
   writer_ = script.number;
   run_began_ = env_.executor.now();

@@ -11,6 +11,7 @@ namespace {
 struct Kind {
   bool writes = false;
   bool is_script = false;
+  bool is_about_all_shards = false;
 };
 
 base::Result<Kind> kind_of(base::ByteView command) {
@@ -23,6 +24,8 @@ base::Result<Kind> kind_of(base::ByteView command) {
       return kind;
     }
     kind.writes = kind.writes || !codec::is_read(operation.code);
+    kind.is_about_all_shards |=
+        codec::is_about_many(operation.code) && model::is_partitioned(operation.keyspace);
     kind.is_script = kind.is_script || operation.code == codec::OpCode::run_script ||
                      operation.code == codec::OpCode::script_done;
   }
@@ -52,12 +55,13 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
     return {};
   }
   const std::size_t before = results.size();
-  base::Status status = trial_.execute(command, results);
+  base::Status status = kind.is_about_all_shards ? base::fail(base::ErrorCode::conflict)
+                                                 : trial_.execute(command, results);
   const base::ByteView answer = base::ByteView(results).substr(before);
   if (codec::is_sole_failure(answer, codec::Failure::claimed)) {
     claimed_ = codec::read_refusal(answer).value_or(codec::Refusal()).key;
     status = base::fail(base::ErrorCode::conflict);
-  } else if (may_spread_ && codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
+  } else if (codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
     status = base::fail(base::ErrorCode::conflict);
   }
   if (status.has_value() && kind.writes && !is_refused(answer)) {

@@ -16,10 +16,10 @@ namespace ostraka::replica {
 
 class ScriptView final : public port::ScriptState {
  public:
-  // `bytes_max`: of the commands that it may give. `may_spread`: a key of another shard is no error
+  // `bytes_max`: of the commands that it may give. A key of another shard is no error
   // of a command, but the end of the run here.
-  ScriptView(kv::Trial& trial, base::WallTime log_time, std::size_t bytes_max, bool may_spread)
-      : trial_(trial), log_time_(log_time), bytes_max_(bytes_max), may_spread_(may_spread) {}
+  ScriptView(kv::Trial& trial, base::WallTime log_time, std::size_t bytes_max)
+      : trial_(trial), log_time_(log_time), bytes_max_(bytes_max) {}
 
   [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
   [[nodiscard]] base::WallTime log_time() const override { return log_time_; }
@@ -36,7 +36,6 @@ class ScriptView final : public port::ScriptState {
   kv::Trial& trial_;
   base::WallTime log_time_;
   std::size_t bytes_max_;
-  bool may_spread_;
   std::optional<std::string> claimed_;
   std::string effects_;
   std::optional<base::Error> error_;

@@ -1,6 +1,8 @@
 #include "router/internal/cluster_session.h"
 
 #include "codec/operation.h"
+#include "codec/result_value.h"
+#include "codec/transaction.h"
 
 #include <utility>
 
@@ -42,8 +44,14 @@ bool ClusterSession::may_pass(bool is_mixed) {
 }
 
 void ClusterSession::pass_on(Call& call, bool is_mixed) {
+  ++passed_;
   if (!is_mixed && !model::is_partitioned(codec::first_keyspace(call.command.view()))) {
-    home_->submit(call);
+    if (coordinator_.context.has_keyspaces() &&
+        codec::is_only(call.command.view(), codec::OpCode::run_script)) [[unlikely]] {
+      pass_script(call);
+    } else {
+      home_->submit(call);
+    }
     return;
   }
   if (sharded_ == nullptr) {
@@ -51,6 +59,37 @@ void ClusterSession::pass_on(Call& call, bool is_mixed) {
   }
   has_passed_mixed_ = is_mixed;
   sharded_->submit(call);
+}
+
+void ClusterSession::pass_script(Call& call) {
+  const auto script = scripts_.emplace(scripts_.end());
+  script->take_over(call, [this, &call, script,
+                           number = passed_](const base::Result<base::ByteView>& results) {
+    scripts_.erase(script);
+    if (!results.has_value() || !codec::is_sole_failure(*results, codec::Failure::several_shards)) {
+      call.complete(results);
+    } else if (number == passed_) {
+      spread(call);
+    } else {
+      call.complete(base::fail(base::ErrorCode::unsupported,
+                               "a script that goes from databases 0 to 15 to one in shards, with "
+                               "more commands behind it "
+                               "in its pipeline: wait for its reply, or call it in that one"));
+    }
+  });
+  home_->submit(*script);
+}
+
+// Nothing has overtaken it, and from here on nothing can.
+void ClusterSession::spread(Call& call) {
+  codec::Operation script;
+  static_cast<void>(codec::CommandReader(call.command.view()).next(script));  // a shard has read it
+  script.flags |= codec::kScriptSpreads;
+  call.command = base::Buffer::take(codec::command_of({&script, 1}));
+  held_.push_front(&call);
+  if (held_.size() == 1) {
+    look_later();
+  }
 }
 
 void ClusterSession::look_later() {

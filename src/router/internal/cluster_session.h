@@ -5,12 +5,15 @@
 #pragma once
 
 #include "router/internal/coordinator.h"
+#include "router/internal/home_script.h"
 #include "router/internal/sharded_session.h"
 #include "router/node_router.h"
 #include "router/router.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 
 namespace ostraka::router {
@@ -32,9 +35,14 @@ class ClusterSession final : public Session {
   }
   [[nodiscard]] bool may_pass(bool is_mixed);
   void pass_on(Call& call, bool is_mixed);
+  void pass_script(Call& call);
+  void spread(Call& call);
   void look_later();
   void pass_held();
 
+  // Before the session, which ends them.
+  std::list<HomeScript> scripts_;
+  std::uint64_t passed_ = 0;  // calls so far
   std::unique_ptr<Session> home_;
   Coordinator& coordinator_;
   std::unique_ptr<ShardedSession> sharded_;

@@ -82,6 +82,15 @@ base::Result<CommandRoute> route_of_walk(const ShardMap& map, const codec::Opera
   return route;
 }
 
+// Of a walk in a keyspace that is cut: nobody will ask the next shard with another command.
+bool wants_all(const codec::Operation& walk, const codec::CommandReader& command) {
+  if (walk.code == OpCode::random_key) {
+    return command.operation_count() > 1;
+  }
+  return (walk.code == OpCode::scan || walk.code == OpCode::count) &&
+         walk.number == codec::kAllAtOnce;
+}
+
 void add_route(CommandRoute& whole, const CommandRoute& part) {
   whole.keys |= part.keys;
   whole.draws |= part.draws;
@@ -146,6 +155,7 @@ bool mixes_keyspaces(base::ByteView command) {
     note(operation.keyspace);
     note(operation.keyspace2.is_none() ? operation.keyspace : operation.keyspace2);
     if (operation.code == OpCode::run_script) {
+      has_cut = has_cut || (operation.flags & codec::kScriptSpreads) != 0;
       for (const codec::KeyName& name :
            codec::decode_key_names(operation.key2).value_or(std::vector<codec::KeyName>())) {
         note(name.keyspace);
@@ -166,6 +176,10 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map, base::ByteView
     }
     OSTRAKA_ASSIGN(const CommandRoute part, find(map, operation));
     add_route(whole, part);
+    if (part.walks && wants_all(operation, reader)) {
+      whole.wants_all = true;
+      whole.several = true;
+    }
   }
   if (whole.shard.is_none()) {
     OSTRAKA_ASSIGN(const CommandRoute some, any(map, codec::first_keyspace(command)));
@@ -221,6 +235,7 @@ base::Result<CommandRoute> RouteFinder::find_script(const ShardMap& map,
     OSTRAKA_ASSIGN(const CommandRoute part, find_key(map, name.keyspace, name.key));
     add_route(whole, part);
   }
+  whole.several |= (script.flags & codec::kScriptSpreads) != 0;
   whole.keys = kAllKeys;  // it may use other keys than it says
   return whole;
 }

@@ -24,9 +24,10 @@ inline constexpr KeyBits kAllKeys = ~KeyBits{0};
 struct CommandRoute {
   model::ShardId shard;
   KeyBits keys = 0;
-  bool several = false;  // shards have its keys, or what has to be removed
-  bool draws = false;    // a key at random, which may be in any shard
-  bool walks = false;    // over keys of a keyspace that is cut, without naming them
+  bool several = false;    // shards have its keys, or what has to be removed
+  bool draws = false;      // a key at random, which may be in any shard
+  bool walks = false;      // over keys of a keyspace that is cut, without naming them
+  bool wants_all = false;  // of them, at one moment
 };
 
 // Whether it has keys of the home shard and of keyspaces that are cut.

@@ -143,7 +143,8 @@ void CommandRun::run_in_two_phases() {
 }
 
 void CommandRun::run_in_workspace() {
-  const auto workspace = std::make_shared<Workspace>(coordinator_, attempt_, kStagedPatience);
+  const auto workspace = std::make_shared<Workspace>(
+      coordinator_, attempt_, Workspace::Terms{.patience = kStagedPatience, .may_seal = true});
   // Also what has failed is committed, as nothing: its error is that of the workspace.
   workspace->execute(command_, [self = shared_from_this(), workspace](Answer answer) {
     if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {

@@ -56,6 +56,10 @@ base::Instant Coordinator::background_deadline() {
 }
 
 void Coordinator::release_claims(Attempt& attempt) {
+  if (attempt.sealing.has_value() && !attempt.sealed.empty()) {
+    release(*attempt.sealing, {attempt.sealed.begin(), attempt.sealed.end()}, {});
+    attempt.sealed.clear();
+  }
   if (!attempt.claimed.empty()) {
     release(attempt.id, {attempt.claimed.begin(), attempt.claimed.end()}, {});
     attempt.claimed.clear();

@@ -11,11 +11,13 @@
 #include "router/internal/errands.h"
 #include "router/internal/sharded_context.h"
 #include "router/internal/spread_scripts.h"
+#include "router/internal/stage_moments.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -27,6 +29,10 @@ struct Attempt {
   std::string id;
   base::Instant deadline;
   std::set<codec::KeyName> claimed = {};  // perhaps, and not released
+  // Of one that has sealed keyspaces, too: its name, the shards, and when.
+  std::optional<codec::TransactionName> sealing = {};
+  std::set<codec::KeyName> sealed = {};
+  StageMoments sealed_at = {};
   std::int64_t more_lease_ms = 0;  // grows when it was given up, and goes to the next attempt
   bool has_viewed = false;         // somebody was told what its writes answer
   bool is_abandoned = false;       // by its client: it need not commit

@@ -26,6 +26,7 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
         request.keyspaces.insert(flush.keyspace);
       }
     }
+    request.emptied = request.keyspaces;
     seal_keyspaces(coordinator_, attempt_, std::move(request),
                    [self = shared_from_this()](base::Result<Sealed> sealed) {
                      if (sealed.has_value()) {

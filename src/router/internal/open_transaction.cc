@@ -14,8 +14,9 @@ constexpr base::Duration kOpenPatience = base::Duration::milliseconds(2 * codec:
 class OpenTransaction final : public Transaction {
  public:
   OpenTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
-      : workspace_(std::make_shared<Workspace>(coordinator, coordinator.begin_attempt({}),
-                                               kOpenPatience, std::move(snapshot))) {}
+      : workspace_(std::make_shared<Workspace>(
+            coordinator, coordinator.begin_attempt({}),
+            Workspace::Terms{.patience = kOpenPatience, .snapshot = std::move(snapshot)})) {}
   OpenTransaction(const OpenTransaction&) = delete;
   OpenTransaction& operator=(const OpenTransaction&) = delete;
   ~OpenTransaction() override {

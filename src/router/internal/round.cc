@@ -98,7 +98,9 @@ class Round : public std::enable_shared_from_this<Round> {
       return;
     }
     base::ByteView results = *answer;
-    const bool is_refused = request_.first.has_value()
+    const bool has_first =
+        request_.first.has_value() && request_.first->code != codec::OpCode::walk_past;
+    const bool is_refused = has_first
                                 ? !results.starts_with(static_cast<char>(codec::ValueKind::ok))
                                 : codec::is_sole_failure(results, codec::Failure::claimed);
     if (is_refused) {
@@ -110,9 +112,9 @@ class Round : public std::enable_shared_from_this<Round> {
       return;
     }
     ++outcome_.commands;
-    if (request_.first.has_value() && request_.first->code == codec::OpCode::stage) {
+    if (has_first && request_.first->code == codec::OpCode::stage) {
       outcome_.moments.note(take_moment(results).value_or(0));
-    } else if (request_.first.has_value()) {
+    } else if (has_first) {
       results.remove_prefix(1);
     }
     for (const std::size_t i : part) {

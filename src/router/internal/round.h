@@ -19,7 +19,7 @@
 namespace ostraka::router {
 
 struct RoundRequest {
-  // In front of each shard's part; it answers `ok`, or for all of the part.
+  // In front of each shard's part; it answers `ok`, or for all of the part; walk_past nothing.
   std::optional<codec::Operation> first = {};
   // What they point to is kept by the closure. One without a key goes with the one before it.
   std::vector<codec::Operation> operations = {};

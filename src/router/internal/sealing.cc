@@ -45,10 +45,12 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     for (const codec::KeyName& position : open) {
       const codec::KeyName& kept = *asked_.insert(position).first;
       keyspaces.push_back(kept.keyspace);
-      request.operations.push_back({.code = codec::OpCode::seal,
-                                    .keyspace = kept.keyspace,
-                                    .key = kept.key,
-                                    .key2 = encoded_name_});
+      request.operations.push_back(
+          {.code = codec::OpCode::seal,
+           .keyspace = kept.keyspace,
+           .flags = request_.emptied.contains(kept.keyspace) ? 0 : codec::kSealKeeps,
+           .key = kept.key,
+           .key2 = encoded_name_});
     }
     run_round(coordinator_, std::move(request),
               [self = shared_from_this(), of = std::move(keyspaces)](const RoundOutcome& outcome) {

@@ -19,8 +19,9 @@ namespace ostraka::router {
 
 struct SealRequest {
   codec::TransactionName name;
-  std::set<model::KeyspaceId> keyspaces;  // that are cut
-  bool drains = true;                     // waits until nothing is staged in them
+  std::set<model::KeyspaceId> keyspaces;     // that are cut
+  std::set<model::KeyspaceId> emptied = {};  // by its commit
+  bool drains = true;                        // waits until nothing is staged in them
   base::Instant deadline;
 };
 

@@ -29,7 +29,8 @@ bool may_be_done(const base::Result<base::ByteView>& results) {
 // keys.
 bool needs_transaction(const Call& call, const CommandRoute& route) {
   if (route.walks) {
-    return !call.read_only && !planted(base::PlantedBug::router_flush_by_shard);
+    return route.wants_all ||
+           (!call.read_only && !planted(base::PlantedBug::router_flush_by_shard));
   }
   if (!call.read_only || call.consistency.kind == ConsistencyKind::linearizable ||
       mixes_keyspaces(call.command.view())) {

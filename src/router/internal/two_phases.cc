@@ -44,12 +44,15 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
         attempt_(std::move(attempt)),
         operations_(std::move(operations)),
         done_(std::move(done)),
-        name_{.id = attempt_->id,
-              .anchor = anchor_of(operations_),
-              .deadline_ms = coordinator.commit_deadline_ms()},
+        name_(attempt_->sealing.has_value()
+                  ? *attempt_->sealing
+                  : codec::TransactionName{.id = attempt_->id,
+                                           .anchor = anchor_of(operations_),
+                                           .deadline_ms = coordinator.commit_deadline_ms()}),
         encoded_name_(codec::encode_name(name_)),
         answers_(operations_.size()),
-        left_(operations_.size()) {
+        left_(operations_.size()),
+        moments_(attempt_->sealed_at) {
     std::iota(left_.begin(), left_.end(), 0);
   }
 
@@ -92,6 +95,11 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
             .key2 = encoded_name_};
   }
 
+  // Who has to hear of the decision. What is staged in a sealed shard ends with the seal.
+  [[nodiscard]] const std::set<codec::KeyName>& participants() const {
+    return name_.seals ? attempt_->sealed : staged_;
+  }
+
   void stage(std::vector<std::size_t> part) {
     RoundRequest request{.first = codec::Operation{.code = codec::OpCode::stage,
                                                    .keyspace = operations_[part.front()].keyspace,
@@ -128,7 +136,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
 
   void commit(model::ShardId shard) {
     std::string keys;
-    for (const codec::KeyName& key : staged_) {
+    for (const codec::KeyName& key : participants()) {
       codec::append_key_name(keys, key.keyspace, key.key);
     }
     codec::Operation step = commit_step();
@@ -157,6 +165,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     } else {
       // Only the record knows. The leaders of the other shards will ask it.
       attempt_->claimed.clear();
+      attempt_->sealed.clear();
       done_(base::fail(base::ErrorCode::unknown_outcome, answer.error().context));
     }
   }
@@ -174,11 +183,12 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
             {.keyspace = operation.keyspace, .key = std::string(operation.key)});
       }
     }
-    coordinator_.release_claims(*attempt_);
-    if (!staged_.empty()) {
+    if (!participants().empty()) {
       ++coordinator_.context.counters.transactions;
-      coordinator_.finish(name_, {staged_.begin(), staged_.end()}, moment);
+      coordinator_.finish(name_, {participants().begin(), participants().end()}, moment);
     }
+    attempt_->sealed.clear();
+    coordinator_.release_claims(*attempt_);
     for (const std::size_t i : left_) {
       answers_[i] = codec::take_value(results).value_or(base::ByteView());
     }

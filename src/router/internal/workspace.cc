@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <limits>
 #include <utility>
 
 namespace ostraka::router {
@@ -34,7 +35,7 @@ struct Workspace::Look {
   std::vector<codec::Operation> operations;  // of it
   std::vector<std::string> answers;
   std::vector<Part> parts;
-  std::vector<std::size_t> walks;  // operations that stand first in the request, as they are
+  bool is_past_writes = false;  // the request is the command
   std::deque<std::string> views;
   std::vector<codec::Operation> request;
   base::Instant patient_until;
@@ -42,12 +43,8 @@ struct Workspace::Look {
   OnAnswers done;
 };
 
-Workspace::Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                     base::Duration patience, std::shared_ptr<Snapshot> snapshot)
-    : coordinator_(coordinator),
-      attempt_(std::move(attempt)),
-      patience_(patience),
-      snapshot_(std::move(snapshot)) {}
+Workspace::Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms)
+    : coordinator_(coordinator), attempt_(std::move(attempt)), terms_(std::move(terms)) {}
 
 Workspace::~Workspace() { coordinator_.context.load.bytes -= bytes_; }
 
@@ -66,7 +63,7 @@ void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswe
   auto look = std::make_shared<Look>();
   look->command = codec::command_of(operations);
   look->done = std::move(done);
-  look->patient_until = coordinator_.context.executor.now() + patience_;
+  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
   const base::Status planned = plan(*look);
   if (planned.has_value() && !look->request.empty()) {
     send(std::move(look));
@@ -76,6 +73,16 @@ void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswe
     std::vector<std::string> none;
     self->end(*look, planned.has_value() ? self->take(*look, none) : planned);
   });
+}
+
+void Workspace::look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done) {
+  auto look = std::make_shared<Look>();
+  look->command = codec::command_of(operations);
+  look->request = codec::operations_of(look->command).value_or(std::vector<codec::Operation>());
+  look->is_past_writes = true;
+  look->done = std::move(done);
+  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
+  send(std::move(look));
 }
 
 base::Status Workspace::plan(Look& look) {
@@ -93,8 +100,8 @@ base::Status Workspace::plan(Look& look) {
   for (std::size_t i = 0; i < look.operations.size(); ++i) {
     const codec::Operation& operation = look.operations[i];
     if (codec::is_about_many(operation.code)) {
-      OSTRAKA_TRY(plan_walk(look, i));
-      continue;
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "an operation without a key among others");
     }
     codec::ResultWriter answer(look.answers[i]);
     if (operation.code == OpCode::log_time && !last.has_value()) {
@@ -108,6 +115,9 @@ base::Status Workspace::plan(Look& look) {
           keys_.try_emplace({operation.keyspace, std::string(operation.key)});
       if (is_new) {
         hold(operation.key.size());
+      }
+      if (is_new && has_emptied(operation.keyspace)) {
+        add_removal(*key);
       }
       last =
           part_of.try_emplace({operation.keyspace, operation.key}, look.parts.size()).first->second;
@@ -125,29 +135,13 @@ base::Status Workspace::plan(Look& look) {
   return {};
 }
 
-// What was there at a moment needs no guard.
-base::Status Workspace::plan_walk(Look& look, std::size_t operation) const {
-  const codec::Operation& walk = look.operations[operation];
-  const bool is_in_order =
-      walk.code == OpCode::scan || walk.code == OpCode::scan_reverse || walk.code == OpCode::count;
-  const auto reads = [](const codec::Operation& each) { return codec::is_read(each.code); };
-  if (snapshot_ == nullptr || !is_in_order || has_written_ ||
-      !std::ranges::all_of(look.operations, reads)) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "a transaction over shards has only keys that its commands name");
-  }
-  look.walks.push_back(operation);
-  look.request.push_back(walk);
-  return {};
-}
-
 base::Status Workspace::plan_part(Look& look, Part& part) {
   const auto& [name, key] = *part.key;
   const auto all = [&](auto is) {
     return std::ranges::all_of(part.operations,
                                [&](std::size_t i) { return is(look.operations[i]); });
   };
-  if (all(codec::is_blind) && (snapshot_ == nullptr || key.stamp.has_value())) {
+  if (all(codec::is_blind) && (terms_.snapshot == nullptr || key.stamp.has_value())) {
     return {};
   }
   part.asked_at = look.request.size();
@@ -187,13 +181,19 @@ base::Status Workspace::plan_part(Look& look, Part& part) {
 void Workspace::send(std::shared_ptr<Look> look) {
   RoundRequest request{
       .operations = look->request, .read_only = true, .deadline = attempt_->deadline};
+  if (attempt_->sealing.has_value()) {
+    request.first = {.code = OpCode::walk_past,
+                     .keyspace = request.operations.front().keyspace,
+                     .number = std::numeric_limits<std::int64_t>::max(),
+                     .value = attempt_->id};
+  }
   auto then = [self = shared_from_this(), look = std::move(look)](RoundOutcome outcome) {
     self->on_looked(look, std::move(outcome));
   };
-  if (snapshot_ == nullptr) {
+  if (terms_.snapshot == nullptr) {
     run_round(coordinator_, std::move(request), std::move(then));
   } else {
-    snapshot_->read(std::move(request), std::move(then));
+    terms_.snapshot->read(std::move(request), std::move(then));
   }
 }
 
@@ -215,8 +215,8 @@ void Workspace::on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcom
 }
 
 base::Status Workspace::take(Look& look, std::vector<std::string>& results) {
-  for (std::size_t i = 0; i < look.walks.size(); ++i) {
-    look.answers[look.walks[i]] = std::move(results[i]);
+  if (look.is_past_writes) {
+    look.answers = std::move(results);
   }
   for (const Part& part : look.parts) {
     if (!part.asked_at.has_value()) {

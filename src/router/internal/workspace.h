@@ -37,25 +37,40 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   // Of one key, between which its value is looked at: each look does the earlier ones again.
   static constexpr std::size_t kWritesOfKeyMax = 1000;
 
-  // `patience`: for how long a read waits for writes that another transaction has staged.
-  // With a `snapshot` it reads as of that, and only keys that it writes must not have changed.
-  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, base::Duration patience,
-            std::shared_ptr<Snapshot> snapshot = nullptr);
+  struct Terms {
+    // For how long a read waits for writes that another transaction has staged.
+    base::Duration patience;
+    // It reads as of that, and only keys that it writes must not have changed.
+    std::shared_ptr<Snapshot> snapshot = nullptr;
+    // It waits for no client, so it may have whole keyspaces to itself.
+    bool may_seal = false;
+  };
+
+  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms);
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
   ~Workspace();
 
   // Any command, as if it were done now. Errors, all definite: conflict; too_large; unsupported
-  // (it goes over keys that it does not name); those of shards.
+  // (it goes over keys that it does not name, and may not); those of shards.
   void execute(base::Buffer command, OnAnswer done);
   // Operations with one key each, all shards at once. What they point to may go when it returns.
   void perform(const std::vector<codec::Operation>& operations, OnAnswers done);
+  // Reads, as the shards answer them; nothing is remembered.
+  void look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
+  // One that goes over keys which it does not name. What it points to is kept by `done`.
+  void perform_about_many(const codec::Operation& operation, OnAnswer done);
   // Releases the claims of the attempt. Errors: as above; unknown_outcome.
   void commit(std::move_only_function<void(base::Status)> done);
   // Of what cannot go on: nothing of it will be committed.
   void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
 
   [[nodiscard]] bool has_written() const { return has_written_; }
+  [[nodiscard]] bool has_emptied(model::KeyspaceId keyspace) const {
+    return emptied_.contains(keyspace);
+  }
+  // The views last as long as it does.
+  [[nodiscard]] std::vector<base::ByteView> written_in(model::KeyspaceId keyspace) const;
   // All that it has used, or tried to.
   void add_keys_to(std::set<codec::KeyName>& keys) const;
   [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
@@ -73,7 +88,6 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   struct Part;
 
   [[nodiscard]] base::Status plan(Look& look);
-  [[nodiscard]] base::Status plan_walk(Look& look, std::size_t operation) const;
   [[nodiscard]] base::Status plan_part(Look& look, Part& part);
   void send(std::shared_ptr<Look> look);
   void on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome);
@@ -84,14 +98,23 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   void end(Look& look, const base::Status& status);
   void hold(std::size_t bytes);
 
+  // workspace_many.cc
+  [[nodiscard]] bool can_do_about_many(const codec::Operation& operation) const;
+  void empty(model::KeyspaceId keyspace);
+  void add_removal(Keys::value_type& key);
+  void seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
+            std::move_only_function<void(base::Status)> done);
+  void seal_all(std::move_only_function<void(base::Status)> done);
+
   // workspace_commit.cc
   void check_reads(std::move_only_function<void(base::Status)> done);
   void commit_writes(std::move_only_function<void(base::Status)> done);
 
   Coordinator& coordinator_;
   const std::shared_ptr<Attempt> attempt_;
-  const base::Duration patience_;
-  const std::shared_ptr<Snapshot> snapshot_;
+  const Terms terms_;
+  std::set<model::KeyspaceId> sealed_;
+  std::set<model::KeyspaceId> emptied_;
   Keys keys_;
   std::size_t bytes_ = 0;    // counted in the load of the node
   std::size_t moments_ = 0;  // at which shards were read

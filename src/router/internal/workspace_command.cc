@@ -12,7 +12,8 @@ namespace ostraka::router {
 namespace {
 
 bool goes_alone(const codec::Operation& operation) {
-  return has_several_keys(operation) || operation.code == codec::OpCode::run_script;
+  return has_several_keys(operation) || operation.code == codec::OpCode::run_script ||
+         codec::is_about_many(operation.code);
 }
 
 class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspace> {
@@ -67,7 +68,9 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
   }
 
   void perform_alone(const codec::Operation& operation, OnAnswer done) {
-    if (has_several_keys(operation)) {
+    if (codec::is_about_many(operation.code)) {
+      workspace_->perform_about_many(operation, std::move(done));
+    } else if (has_several_keys(operation)) {
       perform_apart(workspace_, operation, std::move(done));
     } else {
       workspace_->coordinator().scripts.run(workspace_, operation, std::move(done));

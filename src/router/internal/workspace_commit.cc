@@ -19,7 +19,14 @@ void Workspace::commit(std::move_only_function<void(base::Status)> done) {
     then(std::move(status));
   };
   const bool is_unchecked =
-      snapshot_ != nullptr || planted(base::PlantedBug::router_reads_unchecked);
+      terms_.snapshot != nullptr || planted(base::PlantedBug::router_reads_unchecked);
+  if (!failure_.has_value() && attempt_->sealing.has_value()) {  // a seal may have been given up
+    seal_all(
+        [self = shared_from_this(), then = std::move(end)](const base::Status& sealed) mutable {
+          sealed.has_value() ? self->commit_writes(std::move(then)) : then(sealed);
+        });
+    return;
+  }
   // What one shard has answered at once is of one moment.
   if (failure_.has_value() || (!has_written_ && (moments_ <= 1 || is_unchecked))) {
     coordinator_.errands.soon([then = std::move(end), failure = failure_]() mutable {
@@ -67,6 +74,11 @@ void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
 
 void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) {
   std::vector<codec::Operation> operations;
+  for (const model::KeyspaceId keyspace : emptied_) {
+    if (!model::is_partitioned(keyspace)) {
+      operations.push_back({.code = OpCode::flush_keyspace, .keyspace = keyspace});
+    }
+  }
   for (const auto& [name, key] : keys_) {
     codec::Operation step{.code = OpCode::check_version,
                           .keyspace = name.keyspace,
@@ -74,8 +86,8 @@ void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) 
                           .key = name.key};
     const bool is_guarded =
         key.writes.empty()
-            ? snapshot_ == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
-            : snapshot_ == nullptr || !planted(base::PlantedBug::router_snapshot_overwrites);
+            ? terms_.snapshot == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
+            : terms_.snapshot == nullptr || !planted(base::PlantedBug::router_snapshot_overwrites);
     if (key.stamp.has_value() && is_guarded) {
       operations.push_back(step);
     }

@@ -1,4 +1,6 @@
+#include "codec/position.h"
 #include "codec/resp_number.h"
+#include "codec/transaction.h"
 #include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
@@ -9,9 +11,6 @@ namespace {
 
 using codec::OpCode;
 using codec::Operation;
-
-// KEYS inside MULTI is one operation: the state machine's own bound on a scan is what counts.
-constexpr std::int64_t kKeysInTransactionMax = 1'000'000;
 
 bool add_each(const EncodeContext& context, Arguments words, OpCode code, Plan& plan) {
   for (const base::ByteView key : words.subspan(1)) {
@@ -251,22 +250,28 @@ bool encode_randomkey(const EncodeContext& context, Arguments /*words*/, Plan& p
   return true;
 }
 
-// In a whole database: together.cc refuses it in others. A scan of the state machine takes an empty
-// pattern for none; Redis' matches the empty key only.
+// A scan of the state machine takes an empty pattern for none; Redis' matches the empty key only.
 bool encode_keys(const EncodeContext& context, Arguments words, Plan& plan) {
-  constexpr base::ByteView kBehindEmptyKey("\0", 1);
   const base::ByteView pattern = words[1];
+  std::string empty_key;
+  if (pattern.empty()) {
+    codec::append_position(empty_key, context.partition, {});
+  }
   plan.add({.code = OpCode::scan,
             .keyspace = context.keyspace,
-            .number = kKeysInTransactionMax,
-            .key2 = pattern.empty() ? kBehindEmptyKey : base::ByteView(),
+            .number = codec::kAllAtOnce,
+            .key = empty_key,
+            .key2 = pattern.empty() ? empty_key + '\0' : std::string(),
             .value = pattern == "*" ? base::ByteView() : pattern});
   plan.render_as(Render::keys);
   return true;
 }
 
 bool encode_dbsize(const EncodeContext& context, Arguments /*words*/, Plan& plan) {
-  plan.add({.code = OpCode::count, .keyspace = context.keyspace});
+  const bool is_cut = context.partition != model::Partition::whole;
+  plan.add({.code = OpCode::count,
+            .keyspace = context.keyspace,
+            .number = is_cut ? codec::kAllAtOnce : 0});
   plan.render_as(Render::total);
   return true;
 }

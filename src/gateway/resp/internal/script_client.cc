@@ -17,9 +17,6 @@ constexpr std::string_view kUnknown = "ERR Unknown Redis command called from scr
 constexpr std::string_view kArity = "ERR Wrong number of args calling Redis command from script";
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
 constexpr std::string_view kReadOnly = "ERR Write commands are not allowed from read-only scripts.";
-constexpr std::string_view kStaysAtHome =
-    "ERR a script that is called in databases 0 to 15 cannot use those that are cut into shards: "
-    "call it in one of them";
 constexpr std::string_view kNoKeyNamed =
     "CROSSSLOT In a database that is cut into shards a script has to be called with one of the "
     "keys "
@@ -208,17 +205,19 @@ std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments wor
   if (keys.first == 0 && has_keys(spec)) {
     return {};  // their count is wrong, which the command will tell
   }
+  if (spans_shards(server_)) {
+    // A leader gives a script up that needs another shard. The home shard cannot be held for one.
+    const bool walks_at_home = keys.first == 0 && !client_.database.is_cut() &&
+                               spec.id != CommandId::flushdb && spec.id != CommandId::flushall;
+    return walks_at_home ? "ERR '" + std::string(spec.name) +
+                               "' does not work in databases 0 to 15 in a script over shards"
+                         : std::string();
+  }
   if (keys.first == 0) {
-    return "ERR '" + std::string(spec.name) +
-           (client_.database.is_cut() ? "' works in scripts in databases 0 to 15 only"
-                                      : "' does not work in a transaction over shards");
+    return "ERR '" + std::string(spec.name) + "' works in scripts in databases 0 to 15 only";
   }
   if (!step_->is_script) {
     return {};  // the connected node has looked at the whole transaction
-  }
-  if (spans_shards(server_)) {
-    // A leader gives a script up that needs another shard, except for that of the home shard.
-    return std::string(step_->database.is_cut() || state_.is_over_shards() ? "" : kStaysAtHome);
   }
   // The leader of one shard has all that it may use.
   if (step_->keys == 0) {

@@ -66,6 +66,9 @@ std::string_view refusal_of(const ChosenDatabase& database, const CommandSpec& s
 }
 
 std::string refusal_of_transaction(const ServerContext& server, const ClientState& client) {
+  if (spans_shards(server)) {
+    return {};
+  }
   KeysTogether together;
   // A watched key is compared in the entry that writes, so it makes one of what only reads.
   bool writes = !client.watched.empty();
@@ -84,13 +87,10 @@ std::string refusal_of_transaction(const ServerContext& server, const ClientStat
     writes = writes || needs_keys_together(queued.id);
     const std::vector<base::ByteView> words = views_of(queued);
     const KeyPositions keys = key_positions(spec, words);
-    if (keys.first == 0 && has_keys(spec) && spans_shards(server)) {
-      continue;  // a script without keys, or a wrong count of them, which the command will tell
-    }
     if (keys.first == 0) {
-      const bool is_first_sixteen = queued.id == CommandId::swapdb ||
-                                    (queued.id == CommandId::flushall &&
-                                     server.options.cluster == nullptr && !spans_shards(server));
+      const bool is_first_sixteen =
+          queued.id == CommandId::swapdb ||
+          (queued.id == CommandId::flushall && server.options.cluster == nullptr);
       const ChosenDatabase all = is_first_sixteen ? ChosenDatabase() : database;
       if (all.is_cut()) {
         return refuse_by_name(spec);
@@ -102,7 +102,7 @@ std::string refusal_of_transaction(const ServerContext& server, const ClientStat
       together.add(database, queued.words[i]);
     }
   }
-  return spans_shards(server) ? std::string() : std::string(together.refusal(writes));
+  return std::string(together.refusal(writes));
 }
 
 }  // namespace ostraka::gateway::resp

@@ -1,0 +1,34 @@
+// A script that was called in databases 0 to 15, on its way to the home shard: it may turn out to
+// need others.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/result.h"
+#include "router/router.h"
+
+#include <functional>
+#include <utility>
+
+namespace ostraka::router {
+
+struct HomeScript final : Call {
+  using OnResults = std::move_only_function<void(const base::Result<base::ByteView>&)>;
+
+  void take_over(const Call& call, OnResults on_results) {
+    command = call.command;
+    read_only = call.read_only;
+    consistency = call.consistency;
+    deadline = call.deadline;
+    done = std::move(on_results);
+  }
+  // It may be destroyed from within.
+  void complete(const base::Result<base::ByteView>& results) override {
+    command = {};
+    std::exchange(done, nullptr)(results);
+  }
+
+  OnResults done;
+};
+
+}  // namespace ostraka::router
