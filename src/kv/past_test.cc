@@ -1,4 +1,5 @@
 // Moments and what is kept of the past, in one shard or two.
+#include "kv/dump.h"
 #include "kv/past_world_test.h"
 
 #include <gmock/gmock.h>
@@ -231,6 +232,38 @@ TEST_F(PastTest, WhatIsOnlyTriedLeavesNoFormerRow) {
               on(OpCode::append, "k", "tried")});
   ASSERT_TRUE(shard->machine().write_out().has_value());
   EXPECT_EQ(rows_in_history(world), 0U);
+}
+
+TEST_F(PastTest, KeysExpireByTheLogTimeHoweverFarAMomentIsAhead) {
+  set_policy(*shard, kHourMs);
+  Operation set = on(OpCode::set_for, "k", "lives");
+  set.deadline_ms = 600'000;
+  shard->run(set);
+  const codec::Moment ahead = now() + (kHourMs * codec::kMomentsPerMs);
+  close(*shard, ahead, codec::kPastAnyDistance);
+  const Operation as_of{
+      .code = OpCode::as_of, .keyspace = kInPieces, .number = ahead, .deadline_ms = shard->now_ms};
+  EXPECT_EQ(text_of(results_of(*shard, {as_of, on(OpCode::get, "k")})), "ok \"lives\"");
+  std::string bytes;
+  rdb::FileWriter file([&bytes](base::ByteView more) {
+    bytes.append(more);
+    return base::Status();
+  });
+  ASSERT_FALSE(Dump::of_rows(world.engine(), all_keys(), ahead)
+                   .value()
+                   ->write_more(kInPieces, 0, file)
+                   .value());
+  EXPECT_THAT(bytes, ::testing::HasSubstr("lives"));
+}
+
+TEST_F(PastTest, AShardThatIsRecoveredByForceHasNoPast) {
+  set_policy(*shard, kHourMs);
+  const codec::Moment read = now();
+  close(*shard, read + 5);
+  ASSERT_TRUE(shard->machine().succeed(model::ShardId(3), nullptr).has_value());
+  const std::unique_ptr<Replica> successor = open_shard(world, 3);
+  EXPECT_EQ(get(read, "k", successor.get()), "!past_is_gone");
+  EXPECT_EQ(status_of(*successor).now, read + 6);
 }
 
 TEST_F(PastTest, WrongQuestionsAreRefused) {

@@ -238,6 +238,8 @@ void StateMachine::let_go() { impl_->state.let_go(); }
 
 std::int64_t StateMachine::history_ms() const { return impl_->state.past.policy_ms(); }
 
+bool StateMachine::keeps_past() const { return impl_->state.past.is_kept(); }
+
 std::uint64_t StateMachine::newest_version() const {
   return impl_->state.applied.index.value() + impl_->state.merge.version_offset;
 }

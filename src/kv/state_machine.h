@@ -212,6 +212,7 @@ class StateMachine {
   void let_go();
   // For how long former values are kept by policy (codec::kPastPolicy); 0: not at all.
   [[nodiscard]] std::int64_t history_ms() const;
+  [[nodiscard]] bool keeps_past() const;  // by that, or for a reader
   // No key here has a later one.
   [[nodiscard]] std::uint64_t newest_version() const;
   [[nodiscard]] const CacheStatus& cache() const;

@@ -66,6 +66,7 @@ set(scenario_names
     s27_clocks
     s27_coordinator
     s27_flush
+    s27_sealed
     s27_full_disks
     s27_mixed
     s27_paused

@@ -149,8 +149,9 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
   }
   if (name == "twins") {
     const std::uint32_t flush_one_in = take_count(rest, "flush_one_in", 0);
+    const bool seals = take_count(rest, "seals", 0) != 0;
     return std::make_unique<internal::TwinWorkload>(
-        world, spread_options(rest, 10, {take_count(rest, "database", 0)}), flush_one_in);
+        world, spread_options(rest, 10, {take_count(rest, "database", 0)}), flush_one_in, seals);
   }
   if (name == "rivals") {
     internal::SpreadOptions options = spread_options(rest, 3, take_databases(rest));

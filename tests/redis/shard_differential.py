@@ -34,8 +34,6 @@ FAMILIES = {
             "zrangestore zunion zunionstore",
 }
 OF_ANY_TYPE = "copy del exists move rename renamenx"
-# docs/redis.md, "Databases in shards"
-NOT_IN_TRANSACTIONS = (b"keys", b"dbsize", b"randomkey", b"flushdb", b"swapdb")
 
 
 def not_compared(names: str) -> list[str]:
@@ -56,7 +54,8 @@ class SeveralKeys(Workload):
         self.first = [[filler.encode(), key, *values()] for key in KEYS] + [
             [b"PFADD", key, *self.fields()] for key in COUNTED] + self.filling()[len(KEYS):]
         self.wanted = (FAMILIES[filler].split() * 3 + OF_ANY_TYPE.split() +
-                       not_compared(FAMILIES[filler]) * 6 + [filler, "multi", "exec", "exec"])
+                       not_compared(FAMILIES[filler]) * 6 +
+                       [filler, "multi", "exec", "exec", "keys", "dbsize"])
 
     def command(self) -> list[bytes]:
         self.favoured = self.wanted
@@ -106,7 +105,7 @@ def in_database(pair_type: Any, database: int) -> Any:
             name = command_name(words)
             differs = (name == b"flushall" or (name == b"swapdb" and b"16" in words) or
                        (name == b"config|get" and b"databases" in words) or
-                       (self.queued[index] is not None and name in NOT_IN_TRANSACTIONS))
+                       (self.queued[index] is not None and name == b"swapdb"))
             return (None, None, "equal") if differs else super().step(index, words)
 
     # What the other pairs prepare goes into that database.

@@ -179,6 +179,13 @@ void Past::emit(port::WriteBatch& batch, model::ShardId shard) {
                  : batch.put(port::Family::meta, key, record);
 }
 
+Past Past::clock_alone() const {
+  Past clock;
+  clock.lead_ = lead_;
+  clock.lead_at_ = lead_at_;
+  return clock;
+}
+
 void Past::copy_to(port::WriteBatch& batch, model::ShardId shard) const {
   Past heir = *this;
   if (planted(base::PlantedBug::kv_moment_lost_in_split)) {

@@ -68,6 +68,7 @@ class Past {
   void emit(port::WriteBatch& batch, model::ShardId shard);
   // For a shard that goes on with keys of this one.
   void copy_to(port::WriteBatch& batch, model::ShardId shard) const;
+  [[nodiscard]] Past clock_alone() const;
 
  private:
   struct Hold {

@@ -72,6 +72,8 @@ base::Status PastReads::read(const codec::Operation& first, codec::CommandReader
     reader_ = std::make_unique<Reader>(state_);
   }
   OSTRAKA_TRY(reader_->view.show(state_.extent.bounds(), state_.keyspaces, first.number));
+  reader_->view.state.applied.log_time = base::WallTime::from_milliseconds(
+      first.deadline_ms > 0 ? first.deadline_ms : first.number / codec::kMomentsPerMs);
   reader_->view.state.begin_read(nullptr);
   base::Status status = reader_->answer(command, out);
   static_cast<void>(reader_->view.state.end_read());

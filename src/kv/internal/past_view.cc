@@ -37,7 +37,6 @@ base::Status PastView::show(const std::optional<model::ShardBounds>& bounds,
   state.rests = true;
   state.clear_caches();
   state.extent.set_bounds(bounds);
-  state.applied.log_time = base::WallTime::from_milliseconds(moment / codec::kMomentsPerMs);
   OSTRAKA_ASSIGN(state.keyspaces, keyspaces_at(real_engine, state.options, present, moment));
   return {};
 }

@@ -38,7 +38,6 @@ void put_beginning(ShardState& state, model::ShardId shard, const model::ShardBo
   put(MetaKind::bounds, record);
   encode_unindexed(bounds.lower, record);
   put(MetaKind::unindexed, record);
-  state.past.copy_to(*state.batch, shard);
   if (state.merge.version_offset != 0) {
     encode_merge_record({.freeze = {}, .version_offset = state.merge.version_offset}, record);
     put(MetaKind::merge, record);
@@ -67,6 +66,7 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   child.lower = split.at;
 
   put_beginning(state, split.child, child, state.applied.configuration, index);
+  state.past.copy_to(*state.batch, split.child);
   state.set_bounds(std::move(own));
   const model::ShardId heir =
       planted(base::PlantedBug::kv_claims_lost_in_split) ? state.shard : split.child;
@@ -89,6 +89,8 @@ void put_successor(ShardState& state, model::ShardId successor,
   bounds.epoch = bounds.epoch.next();
   put_beginning(state, successor, bounds, members, state.applied.index);
   state.claims.copy_to(*state.batch, successor);
+  // Writes of moments that were read may be lost: those must not be read again.
+  state.past.clock_alone().copy_to(*state.batch, successor);
 }
 
 }  // namespace ostraka::kv

@@ -1,12 +1,24 @@
 // Full and nearly full disks: who is told, what is refused.
 #include "base/planted_bug.h"
 #include "codec/operation.h"
+#include "codec/transaction.h"
 #include "replica/internal/replica_impl.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace ostraka::replica {
+namespace {
+
+// Where the past is kept, its end copies every key first: on a full disk the shard would stand.
+bool begins_flush(base::ByteView command) {
+  codec::Operation first;
+  return codec::CommandReader(command).next(first).value_or(false) &&
+         first.code == codec::OpCode::seal &&
+         (first.flags & (codec::kSealEnds | codec::kSealKeeps)) == 0;
+}
+
+}  // namespace
 
 // Removals are taken inside the reserve, as long as this disk has one: the followers may be out of
 // it, and then the entry waits. A session is needed for them, too.
@@ -26,7 +38,9 @@ base::Status Replica::Impl::check_writable(std::span<const base::ByteView> comma
     code = base::ErrorCode::no_leader;  // a moment later there is one
   } else if ((flags_.disk_full || work_.is_quorum_full()) &&
              !(into_reserve && has_reserve() &&
-               std::ranges::all_of(commands, codec::only_removes))) {
+               std::ranges::all_of(commands, codec::only_removes) &&
+               !(parts_.state_machine->keeps_past() &&
+                 std::ranges::any_of(commands, begins_flush)))) {
     code = base::ErrorCode::disk_full;
   } else if (flags_.write_stalled) {
     code = base::ErrorCode::busy;

@@ -109,6 +109,7 @@ void Coordinator::tell(codec::Operation step, std::string who, std::vector<codec
 // Without its record a transaction counts as aborted: it goes only when no key waits for it.
 void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
                          codec::Moment moment, port::Closure done) {
+  last_moment_ = std::max(last_moment_, moment);
   if (planted(base::PlantedBug::router_forgets_early)) {
     forget(name);
     forget_now();

@@ -61,6 +61,9 @@ class Coordinator {
   // A shard has refused a commit at this log time: it may be far ahead of this node.
   void note_log_time(std::int64_t ms) { latest_ms_ = std::max(latest_ms_, ms); }
 
+  // Of the transactions that were finished here.
+  [[nodiscard]] codec::Moment last_moment() const { return last_moment_; }
+
   // Of an attempt that has certainly not committed, or has released what it had staged.
   void release_claims(Attempt& attempt);
   // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
@@ -94,6 +97,7 @@ class Coordinator {
   std::uint64_t attempts_ = 0;
   std::int64_t latest_ms_ = 0;
   std::int64_t last_rank_ = 0;
+  codec::Moment last_moment_ = 0;
   std::vector<codec::TransactionName> to_forget_;
   bool is_available_ = false;
 };

@@ -45,7 +45,7 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
 
  private:
   void on_held(const PastStatuses& statuses) {
-    SealRequest request{.name = name_, .keyspaces = {}, .drains = false, .deadline = {}};
+    SealRequest request{.name = name_, .keyspaces = {}, .deadline = {}};
     std::int64_t shards = 0;
     for (std::size_t i = 0; i < operations_.size(); ++i) {
       since_.push_back(std::ranges::max(statuses[i], {}, &codec::PastStatus::since).since);

@@ -89,7 +89,7 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     }
     std::erase_if(open, [this](const codec::KeyName& position) { return is_sealed(position); });
     for (const auto& [lower, shard] : sealed_) {
-      if (request_.drains && !shard.is_drained) {
+      if (!shard.is_drained) {
         open.insert(lower);
       }
     }

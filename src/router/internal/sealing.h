@@ -1,5 +1,5 @@
 // Seals every shard of some keyspaces, whatever the map says: none of them is split or merged then,
-// and each turns away all that is not of the attempt.
+// and each turns away all that is not of the attempt. Waits until nothing is staged in them.
 //
 // Threads: one reactor.
 #pragma once
@@ -21,7 +21,6 @@ struct SealRequest {
   codec::TransactionName name;
   std::set<model::KeyspaceId> keyspaces;     // that are cut
   std::set<model::KeyspaceId> emptied = {};  // by its commit
-  bool drains = true;                        // waits until nothing is staged in them
   base::Instant deadline;
 };
 

@@ -22,6 +22,7 @@ Snapshot::Snapshot(Coordinator& coordinator, std::optional<base::WallTime> at,
       is_of_client_(at.has_value()),
       time_max_ms_(time_max.as_milliseconds()),
       moment_(at.has_value() ? codec::last_moment_of(at->as_milliseconds()) : 0),
+      log_time_ms_(at.has_value() ? at->as_milliseconds() : 0),
       is_chosen_(at.has_value()) {}
 
 void Snapshot::read(RoundRequest request, OnOutcome done) {
@@ -74,7 +75,12 @@ void Snapshot::on_visited(const std::vector<codec::Operation>& questions,
   // By the clock, too: where nobody writes, the shards' moments may be long ago, and keyspaces that
   // it reads later would be as old.
   if (!std::exchange(is_chosen_, true)) {
-    moment_ = std::max(moment_, coordinator_.log_time_ms() * codec::kMomentsPerMs);
+    log_time_ms_ = coordinator_.log_time_ms();
+    moment_ = std::max(moment_, log_time_ms_ * codec::kMomentsPerMs);
+    // Its client's last transaction may have its moment from the shard of another keyspace.
+    const codec::Moment committed = coordinator_.last_moment();
+    moment_ =
+        committed - moment_ <= codec::kMomentsApartMax / 2 ? std::max(moment_, committed) : moment_;
   }
   send();
 }
@@ -83,7 +89,8 @@ void Snapshot::send() {
   RoundRequest request = request_;
   request.first = {.code = codec::OpCode::as_of,
                    .keyspace = request.operations.front().keyspace,
-                   .number = moment_};
+                   .number = moment_,
+                   .deadline_ms = log_time_ms_};
   run_round(coordinator_, std::move(request), [self = shared_from_this()](RoundOutcome outcome) {
     self->on_answered(std::move(outcome));
   });

@@ -43,6 +43,7 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
   const bool is_of_client_;  // the moment is
   const std::int64_t time_max_ms_;
   codec::Moment moment_ = 0;
+  std::int64_t log_time_ms_ = 0;  // by which keys have expired
   bool is_chosen_ = false;
   std::set<model::KeyspaceId> visited_;  // none stands for the home shard
   // Of the round that is under way:

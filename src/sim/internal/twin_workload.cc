@@ -14,9 +14,11 @@ constexpr std::int64_t kLongLifeMs = 100'000'000;
 
 }  // namespace
 
-TwinWorkload::TwinWorkload(World& world, SpreadOptions options, std::uint32_t flush_one_in)
+TwinWorkload::TwinWorkload(World& world, SpreadOptions options, std::uint32_t flush_one_in,
+                           bool seals)
     : SpreadWorkload(world, "twin", std::move(options)),
       flush_one_in_(flush_one_in),
+      seals_(seals),
       pairs_(options_.keys / 2) {}
 
 std::vector<TwinWorkload::Key> TwinWorkload::keys_of(Some some) const {
@@ -30,7 +32,8 @@ std::vector<TwinWorkload::Key> TwinWorkload::keys_of(Some some) const {
 
 void TwinWorkload::act(std::size_t at) {
   if (flush_one_in_ != 0 && prng_.chance(1, flush_one_in_)) {
-    flush(at);
+    const std::size_t first = seals_ ? prng_.below(pairs_.size()) : 0;
+    seals_ ? flush_and_write(at, {.first = first, .end = first + 1}) : flush(at);
     return;
   }
   const std::size_t place = prng_.below(pairs_.size());
@@ -39,13 +42,13 @@ void TwinWorkload::act(std::size_t at) {
   if (drawn < 3) {
     write(at, one, 0);
   } else if (drawn < 5) {
-    write(at, one, drawn == 3 ? kLongLifeMs : prng_.between(1, kShortLifeMs));
+    write(at, one, drawn == 3 || seals_ ? kLongLifeMs : prng_.between(1, kShortLifeMs));
   } else if (drawn == 5) {
     const std::vector<Key> keys = keys_of(one);
     ask(at, {keys[0].database, {"DEL", keys[0].name, keys[1].name}},
         change(at, one, Presence::gone));
   } else if (drawn < 8) {
-    count(at);
+    seals_&& drawn == 6 ? count_at_once(at) : count(at);
   } else {
     read(at, drawn < 10 ? one : all(), [this, at] { next(at); });
   }
@@ -118,6 +121,44 @@ void TwinWorkload::flush(std::size_t at) {
         }
         then(reply);
       });
+}
+
+void TwinWorkload::flush_and_write(std::size_t at, Some some) {
+  const std::size_t value = writes_.size();
+  writes_.emplace_back();
+  std::vector<Command> commands = {{options_.databases.front(), {"FLUSHDB"}}};
+  for (const Key& key : keys_of(some)) {
+    commands.push_back({key.database, {"SET", key.name, std::to_string(value)}});
+  }
+  exec(at, commands,
+       [this, value, began = now_ns(),
+        then = change(at, all(), Presence::unsure)](const Reply& reply) mutable {
+         writes_[value].has_failed = reply.outcome == Outcome::failed;
+         if (reply.outcome == Outcome::ok) {
+           world_.mark("flushed");
+           flushed_ns_ = std::max(flushed_ns_, began);
+           writes_[value].acknowledged_ns = now_ns();
+         }
+         then(reply);
+       });
+}
+
+void TwinWorkload::count_at_once(std::size_t at) {
+  Command exists{.database = options_.databases.front(), .words = {"EXISTS"}};
+  for (const Key& key : keys_of(all())) {
+    exists.words.push_back(key.name);
+  }
+  exec(at, {{exists.database, {"DBSIZE"}}, exists}, [this, at](const Reply& reply) {
+    if (reply.outcome == Outcome::ok && reply.parts.size() == 2) {
+      world_.mark("counted_at_once");
+      const std::string& count = reply.parts[0].text;
+      if (count != reply.parts[1].text || std::stoull(count) % 2 != 0) {
+        world_.fail(
+            fmt::format("I-X1: DBSIZE is {}, and {} twins exist", count, reply.parts[1].text));
+      }
+    }
+    next(at);
+  });
 }
 
 void TwinWorkload::count(std::size_t at) {

@@ -18,7 +18,8 @@ namespace ostraka::sim::internal {
 
 class TwinWorkload final : public SpreadWorkload {
  public:
-  TwinWorkload(World& world, SpreadOptions options, std::uint32_t flush_one_in);
+  // `seals`: flushes and counts are parts of transactions, and nothing expires.
+  TwinWorkload(World& world, SpreadOptions options, std::uint32_t flush_one_in, bool seals);
 
  private:
   // Its place in `writes_` is the value that it writes.
@@ -52,11 +53,14 @@ class TwinWorkload final : public SpreadWorkload {
   void write(std::size_t at, Some some, std::int64_t lives_ms);
   void flush(std::size_t at);
   void count(std::size_t at);
+  void flush_and_write(std::size_t at, Some some);
+  void count_at_once(std::size_t at);
   void read(std::size_t at, Some some, port::Closure then);
   [[nodiscard]] std::string judge_twins(const Reply& one, const Reply& other,
                                         std::int64_t flushed_ns) const;
 
   const std::uint32_t flush_one_in_;
+  const bool seals_;
   std::vector<Pair> pairs_;
   std::vector<Write> writes_;
   std::int64_t flushed_ns_ = 0;  // when the latest flush began that was acknowledged
