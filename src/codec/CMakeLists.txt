@@ -19,6 +19,7 @@ ostraka_module(
     resp_parser.cc
     resp_writer.cc
     result_value.cc
+    time_text.cc
     transaction.cc
     past.cc
   HEADERS
@@ -47,6 +48,7 @@ ostraka_module(
     score.h
     script_stop.h
     stream.h
+    time_text.h
     transaction.h
     past.h
   INTERNAL_HEADERS
@@ -64,9 +66,11 @@ ostraka_module(
     publication_test.cc
     resp_parser_test.cc
     resp_writer_test.cc
+    time_text_test.cc
   FUZZ
     command_fuzz.cc
     directory_fuzz.cc
     http_fuzz.cc
     peer_frame_fuzz.cc
-    resp_parser_fuzz.cc)
+    resp_parser_fuzz.cc
+    time_text_fuzz.cc)
