@@ -87,17 +87,40 @@ void Greeting::greet(bool everybody) {
   }
 }
 
+// A cluster that was begun anew with the same list has the same identifier: only disks differ.
+bool Greeting::is_of_another_cluster(const JoinReply& answer) const {
+  const std::vector<model::Member>& known = node_.parts.store->members();
+  const auto here = std::ranges::find(known, answer.node, &model::Member::id);
+  const auto there = std::ranges::find(answer.members.voters, answer.node, &model::Member::id);
+  return answer.error != 0 && here != known.end() && there != answer.members.voters.end() &&
+         !here->incarnation.is_none() && !there->incarnation.is_none() &&
+         here->incarnation != there->incarnation;
+}
+
 void Greeting::on_answer(const std::string& member, const JoinReply& answer) {
   std::string news = answer.text;
-  if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
+  of_another_cluster_.erase(member);
+  if (is_of_another_cluster(answer)) {
+    // Each takes the other for a stranger, so the word of one does not count.
+    of_another_cluster_.insert(member);
+    if (of_another_cluster_.size() * 2 > node_.parts.store->members().size()) {
+      node_.fatal(
+          {base::ErrorCode::identity_mismatch,
+           "another cluster with the same names has the addresses of most members, as "
+           "after a restore: to enter it, start with --join and another, empty --data-dir"});
+      return;
+    }
+    news = fmt::format(
+        "what answers for {} is of another cluster with the same names, as after a restore: stop "
+        "the one that is left over",
+        member);
+  } else if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
     refuse_disk(node_, answer.text);
     return;
-  }
-  if (answer.error == static_cast<std::uint16_t>(kRemoved) && !has_followed_) {
+  } else if (answer.error == static_cast<std::uint16_t>(kRemoved) && !has_followed_) {
     refuse_directory_of_removed(node_);  // one that was removed while it ran has said so, and waits
     return;
-  }
-  if (answer.error == 0) {
+  } else if (answer.error == 0) {
     reached_at_ = answer.redirect.empty() ? reached_at_ : answer.redirect;
     if (!answer.redirect.empty() || answer.text.empty()) {
       return;

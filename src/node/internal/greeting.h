@@ -14,6 +14,7 @@
 #include "node/internal/node_context.h"
 
 #include <cstdint>
+#include <set>
 #include <string>
 
 namespace ostraka::node {
@@ -32,6 +33,7 @@ class Greeting {
  private:
   void greet(bool everybody);
   [[nodiscard]] std::string address_to_tell() const;
+  [[nodiscard]] bool is_of_another_cluster(const JoinReply& answer) const;
   void on_answer(const std::string& member, const JoinReply& answer);
 
   NodeContext& node_;
@@ -40,7 +42,8 @@ class Greeting {
   bool has_followed_ = false;  // it has known a leader in this life
   std::string told_;           // what an answer said last: once is enough
   std::string reached_at_;
-  std::uint64_t rounds_ = 0;  // in which everybody was asked
+  std::set<std::string> of_another_cluster_;  // members in whose place such a node answered last
+  std::uint64_t rounds_ = 0;                  // in which everybody was asked
 };
 
 }  // namespace ostraka::node
