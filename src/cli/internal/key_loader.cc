@@ -33,6 +33,11 @@ constexpr std::chrono::milliseconds kPause{100};
 constexpr std::string_view kPushOnce =
     "local n=redis.call('LLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "if n==b then redis.call('RPUSH',KEYS[1],unpack(ARGV,2)) end return 1";
+// The same of the bytes of a string; a script has 64 MB.
+constexpr std::size_t kAppendedBytes = std::size_t{16} << 20;
+constexpr std::string_view kAppendOnce =
+    "local n=redis.call('STRLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
+    "if n==b then redis.call('APPEND',KEYS[1],ARGV[2]) end return 1";
 
 }  // namespace
 
@@ -44,7 +49,13 @@ class KeyLoader::Pieces final : public rdb::Visitor {
 
   void on_item(std::string item) override {
     if (type_ == codec::DataType::string) {
-      push({"SET", piece_.key, item});
+      // APPEND makes strings that are longer than an argument may be.
+      const std::string_view value = item;
+      push_words({"SET", piece_.key, value.substr(0, kWordBytesMax)});
+      for (std::size_t at = kWordBytesMax; at < value.size(); at += kAppendedBytes) {
+        push_words({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
+                    value.substr(at, kAppendedBytes)});
+      }
       return;
     }
     if (type_ == codec::DataType::sorted_set && words_.size() % 2 != 0) {  // in front of its member
@@ -309,9 +320,9 @@ std::size_t KeyLoader::lose(const base::Error& error) {
 
 KeyLoader::Outcome KeyLoader::judge(const Request& request, const Reply& reply) {
   const bool has_gap = reply.kind == Reply::Kind::integer && reply.integer == 0 &&
-                       request.bytes.find(kPushOnce) != std::string::npos;
+                       (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce));
   if (has_gap || (reply.is_error() && is_passing(reply.text))) {
-    last_problem_ = has_gap ? "items of a list are missing" : reply.text;
+    last_problem_ = has_gap ? "pieces of a value are missing" : reply.text;
     return Outcome::again;
   }
   if (!reply.is_error() ||
