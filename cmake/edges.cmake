@@ -71,6 +71,7 @@ ostraka_edges(peer 3a base model port codec protocol/core)
 ostraka_edges(versioned 3a base model port protocol/core codec)
 ostraka_edges(kv 3a base model port protocol/core codec rdb versioned)
 ostraka_edges(replica 3b base model port codec protocol/core protocol/clock kv)
+ostraka_edges(backup 3b base model port codec)
 ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
               protocol/engines replica wal peer versioned kv)
 
@@ -96,6 +97,7 @@ ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring
               protocol/raft protocol/multi_paxos protocol/zab lab/core)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
-ostraka_edges(cli 5c base model port protocol/engines codec rdb net tls node server bench)
+ostraka_edges(cli 5c base model port protocol/engines codec rdb net tls file kv backup gateway/resp
+              node server bench)
 ostraka_edges(cli/lab 5c base check model placement cli gateway/http lab/core lab/protocols lab/web
               net protocol/engines sim)

@@ -2,6 +2,7 @@ ostraka_module(
   NAME cli
   LAYER 5c
   SOURCES
+    backup_command.cc
     bench_command.cc
     commands.cc
     cluster_commands.cc
@@ -11,6 +12,8 @@ ostraka_module(
     export_command.cc
     import_command.cc
     internal/admin_client.cc
+    internal/backup_client.cc
+    internal/backup_report.cc
     internal/command_spool.cc
     internal/command_translation.cc
     internal/deadline_release.cc
@@ -36,11 +39,14 @@ ostraka_module(
     internal/redis_server.cc
     internal/refusals.cc
     internal/replication_source.cc
+    internal/restore.cc
+    internal/restore_keyspaces.cc
     internal/shard_moves.cc
     internal/shard_recover.cc
     internal/socket.cc
     internal/stream_follower.cc
     internal/tls_flags.cc
+    internal/whole_keys.cc
     keyspace_commands.cc
     laboratory.cc
     manual_command.cc
@@ -54,6 +60,8 @@ ostraka_module(
   HEADERS bench_command.h commands.h laboratory.h numbers.h program.h
   INTERNAL_HEADERS
     internal/admin_client.h
+    internal/backup_client.h
+    internal/backup_report.h
     internal/command_spool.h
     internal/command_translation.h
     internal/deadline_release.h
@@ -80,12 +88,15 @@ ostraka_module(
     internal/redis_server.h
     internal/refusals.h
     internal/replication_source.h
+    internal/restore.h
+    internal/restore_keyspaces.h
     internal/shard_moves.h
     internal/shard_recover.h
     internal/socket.h
     internal/stream_follower.h
     internal/tls_flags.h
-  DEPS base bench codec net node protocol/engines rdb server tls
+    internal/whole_keys.h
+  DEPS backup base bench codec file gateway/resp kv model net node port protocol/engines rdb server tls
   TESTS bench_command_test.cc command_translation_test.cc placement_summary_test.cc
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   PUBLIC_EXTERNAL CLI11::CLI11)

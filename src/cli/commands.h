@@ -63,6 +63,7 @@ std::unique_ptr<Command> make_scan_command();
 std::unique_ptr<Command> make_txn_command();
 std::unique_ptr<Command> make_import_command();
 std::unique_ptr<Command> make_export_command();
+std::unique_ptr<Command> make_backup_command();
 std::unique_ptr<Command> make_bench_command();
 std::unique_ptr<Command> name_sim_command();
 std::unique_ptr<Command> name_check_command();

@@ -43,7 +43,7 @@ class EngineDump final : public Dump {
   }
 
   base::Result<bool> write_more(model::KeyspaceId keyspace, std::uint64_t database,
-                                rdb::FileWriter& file) override {
+                                rdb::KeySink& file) override {
     if (std::exchange(keyspace_, keyspace) != keyspace) {
       cursor_.seek_forward(keyspace, {}, {});
     }
@@ -65,7 +65,7 @@ class EngineDump final : public Dump {
 
  private:
   // Both say how many bytes they have gone through.
-  base::Result<std::size_t> write_key(std::uint64_t database, rdb::FileWriter& file) {
+  base::Result<std::size_t> write_key(std::uint64_t database, rdb::KeySink& file) {
     Live live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     const base::ByteView key = cursor_.user_key();
@@ -90,7 +90,7 @@ class EngineDump final : public Dump {
     return bytes;
   }
 
-  base::Result<std::size_t> write_element(rdb::FileWriter& file) {
+  base::Result<std::size_t> write_element(rdb::KeySink& file) {
     std::string part;
     OSTRAKA_ASSIGN(const ValueDump::Step step, value_->write_next(part));
     OSTRAKA_TRY(file.add_to_value(part));

@@ -48,7 +48,7 @@ class Dump {
   // until then it has to be the same one.
   [[nodiscard]] virtual base::Result<bool> write_more(model::KeyspaceId keyspace,
                                                       std::uint64_t database,
-                                                      rdb::FileWriter& file) = 0;
+                                                      rdb::KeySink& file) = 0;
 };
 
 }  // namespace ostraka::kv

@@ -64,15 +64,27 @@ class FileReader {
   std::optional<std::int64_t> expires_ms_;
 };
 
-class FileWriter {
+// Takes keys whose values may come in parts.
+class KeySink {
+ public:
+  KeySink() = default;
+  KeySink(const KeySink&) = delete;
+  KeySink& operator=(const KeySink&) = delete;
+  virtual ~KeySink() = default;
+
+  // Keys of a database one after the other, databases in any order. In the dialect of Redis.
+  [[nodiscard]] virtual base::Status add_key(const Piece& key) = 0;
+  // More of the last key's value.
+  [[nodiscard]] virtual base::Status add_to_value(base::ByteView bytes) = 0;
+};
+
+class FileWriter final : public KeySink {
  public:
   using Write = std::function<base::Status(base::ByteView)>;
   explicit FileWriter(Write write) : write_(std::move(write)) {}
 
-  // Keys of a database one after the other, databases in any order. In the dialect of Redis.
-  [[nodiscard]] base::Status add_key(const Piece& key);
-  // More of the last key's value.
-  [[nodiscard]] base::Status add_to_value(base::ByteView bytes) { return write(bytes); }
+  [[nodiscard]] base::Status add_key(const Piece& key) override;
+  [[nodiscard]] base::Status add_to_value(base::ByteView bytes) override { return write(bytes); }
   // Readers pass over names that they do not know.
   [[nodiscard]] base::Status add_note(base::ByteView name, base::ByteView value);
   [[nodiscard]] base::Status add_library(base::ByteView code);

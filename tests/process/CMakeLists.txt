@@ -54,6 +54,7 @@ ostraka_process_test(node_apps)
 ostraka_process_test(redis_cluster)
 ostraka_process_test(ioredis)
 ostraka_process_test(recover)
+ostraka_process_test(backup)
 ostraka_process_test(expiry)
 
 # Moves the clocks of servers that it is preloaded into.

@@ -19,6 +19,7 @@ EXCUSED = {
     "wait": "always 0 without replicas",
     "script|kill": "needs a script that runs: tests/process/scripts_test.py",
     "function|kill": "the same",
+    "ostraka.backup": "Redis has none: tests/process/backup_test.py",
     "ostraka.begin": "Redis has none: tests/process/txn_command_test.py",
     "ostraka.commit": "the same",
     "ostraka.rollback": "the same",

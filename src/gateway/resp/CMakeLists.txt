@@ -46,6 +46,7 @@ ostraka_module(
     internal/geo_search_words.cc
     internal/geo_words.cc
     internal/handlers.cc
+    internal/job_backup.cc
     internal/job_exec.cc
     internal/job_exec_script.cc
     internal/job_float.cc
@@ -114,6 +115,7 @@ ostraka_module(
     script_runner.cc
     server.cc
     statistics.cc
+    stored_code.cc
   HEADERS
     channels.h
     cluster_view.h
@@ -126,6 +128,7 @@ ostraka_module(
     server.h
     server_info.h
     statistics.h
+    stored_code.h
     users.h
   INTERNAL_HEADERS
     internal/argument_docs.h
@@ -185,6 +188,7 @@ ostraka_module(
   DEPS base model port codec rdb router kv gateway/memory
   EXTERNAL fmt::fmt
   TESTS
+    backup_test.cc
     bits_test.cc
     blocking_test.cc
     clients_test.cc

@@ -181,7 +181,7 @@ TEST_F(Sync, AFailureIsTheLastThingSent) {
       return {};
     }
     base::Result<bool> write_more(model::KeyspaceId /*keyspace*/, std::uint64_t /*database*/,
-                                  rdb::FileWriter& /*file*/) override {
+                                  rdb::KeySink& /*file*/) override {
       return base::fail(base::ErrorCode::io_error, "a bad disk");
     }
   };

@@ -215,6 +215,7 @@ constexpr void add_admin(Table& table) {
   table.local(CommandId::slaveof, answer_replicaof);
   table.local(CommandId::replconf, answer_replconf);
   table.job(CommandId::sync, make_sync_job);
+  table.job(CommandId::ostraka_backup, make_backup_job);
   for (const CommandId id : {CommandId::bgrewriteaof,
                              CommandId::bgsave,
                              CommandId::cluster_addslots,

@@ -61,6 +61,7 @@ std::unique_ptr<Job> make_incrbyfloat_job();  // and HINCRBYFLOAT
 std::unique_ptr<Job> make_geo_search_job();
 std::unique_ptr<Job> make_sort_job();
 std::unique_ptr<Job> make_sync_job();
+std::unique_ptr<Job> make_backup_job();
 // Runs the queued transaction of the client: reads, computes, writes under guards, tries again.
 std::unique_ptr<Job> make_computed_exec_job();
 // The same of one with scripts, which runs where the shard is led.

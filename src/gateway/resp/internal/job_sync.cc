@@ -5,9 +5,9 @@
 // whole file gets its checksum and that mark: after a failure the error is the last thing that is
 // sent.
 #include "gateway/resp/internal/errors.h"
-#include "gateway/resp/internal/function_store.h"
 #include "gateway/resp/internal/job.h"
 #include "gateway/resp/internal/local.h"
+#include "gateway/resp/stored_code.h"
 #include "kv/dump.h"
 #include "rdb/file.h"
 
@@ -90,18 +90,14 @@ class SyncJob final : public Job {
     }
     OSTRAKA_ASSIGN(dump_, std::move(taken));
     request_.reset();
-    OSTRAKA_ASSIGN(const auto libraries, dump_->strings(kFunctionKeyspace, library_key({})));
+    OSTRAKA_ASSIGN(const auto libraries, libraries_in(*dump_));
     mark_ = draw_mark(*server_);
     out_->append("$EOF:" + mark_ + "\r\n");
     // redis-cli writes over an old file without emptying it. With this, half of a new one spoils
     // the old checksum even if it has the same keys.
     OSTRAKA_TRY(file_.add_note("ostraka-log-index", std::to_string(dump_->index().value())));
-    for (const std::string& stored : libraries) {
-      const std::optional<Library> library = decode_library(stored);
-      if (!library.has_value()) {
-        return base::fail(base::ErrorCode::corruption, "a library of functions");
-      }
-      OSTRAKA_TRY(file_.add_library(library->code));
+    for (const std::string& code : libraries) {
+      OSTRAKA_TRY(file_.add_library(code));
     }
     return JobNext::more;
   }

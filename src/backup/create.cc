@@ -1,0 +1,293 @@
+#include "backup/create.h"
+
+#include "backup/folder.h"
+#include "backup/internal/kind_writer.h"
+#include "backup/internal/names.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <deque>
+#include <set>
+#include <utility>
+
+namespace ostraka::backup {
+namespace {
+
+// Moments that are fixed for one point: keyspaces may come and go meanwhile.
+constexpr int kMomentsTriedMax = 5;
+constexpr std::int64_t kRenewalsInLease = 10;
+constexpr codec::Moment kAllThatIsKept = 1;
+
+bool is_moment_lost(const base::Error& error) {
+  return error.code == base::ErrorCode::past_is_gone || error.code == base::ErrorCode::not_found;
+}
+
+class Creation {
+ public:
+  Creation(port::FileSystem& files, Source& source, Watcher& watcher, const CreateOptions& options)
+      : files_(files), source_(source), watcher_(watcher), options_(options) {}
+
+  base::Result<Manifest> run() {
+    OSTRAKA_ASSIGN(folder_, read_folder(files_));
+    OSTRAKA_ASSIGN(cluster_, source_.identity());
+    if (!folder_.points.empty() && folder_.points.rbegin()->second.cluster != cluster_) {
+      return base::fail(base::ErrorCode::identity_mismatch,
+                        "the folder has the backups of another cluster, and a restored cluster is "
+                        "another one: take a folder of its own");
+    }
+    OSTRAKA_TRY(choose_base());
+    base::Status done = folder_.begun.has_value() ? go_on() : begin();
+    for (int tried = 1; !done.has_value() && is_moment_lost(done.error()); ++tried) {
+      if (tried == kMomentsTriedMax) {
+        return std::unexpected(done.error());
+      }
+      watcher_.tell(fmt::format("beginning anew: {}", done.error().context));
+      watcher_.pause();
+      done = begin();
+    }
+    OSTRAKA_TRY(done);
+    return std::move(point_);
+  }
+
+ private:
+  base::Status choose_base() {
+    const bool was_full = folder_.unfinished.has_value() && folder_.unfinished->base == 0;
+    if (options_.is_full || was_full || folder_.latest() == 0) {
+      return {};
+    }
+    OSTRAKA_ASSIGN(chain_, folder_.chain(folder_.latest()));
+    if (chain_.size() >= kChainMax) {
+      watcher_.tell(fmt::format("{} points stand on each other: this one is full", kChainMax));
+      chain_.clear();
+    }
+    return {};
+  }
+
+  [[nodiscard]] Manifest empty_point() const {
+    return {.cluster = cluster_,
+            .number = folder_.begun.value_or(folder_.latest() + 1),
+            .base = chain_.empty() ? 0 : chain_.front().number,
+            .base_moment = chain_.empty() ? 0 : chain_.front().moment,
+            .unfinished = Place()};
+  }
+
+  base::Status go_on() {
+    const Manifest wanted = empty_point();
+    const auto lost = [&wanted](const char* why) {
+      return base::fail(base::ErrorCode::past_is_gone,
+                        fmt::format("point {} was broken off {}", wanted.number, why));
+    };
+    if (!folder_.unfinished.has_value()) {
+      return lost("before it had anything");
+    }
+    point_ = *folder_.unfinished;
+    if (point_.cluster != cluster_ || point_.base_moment != wanted.base_moment) {
+      return lost("as another kind of backup");
+    }
+    // History may reach further, but nobody expects a backup of last week from today's command.
+    if (watcher_.now_ms() - point_.unfinished->saved_ms > options_.lease_ms) {
+      return lost("too long ago");
+    }
+    OSTRAKA_TRY(renew());
+    watcher_.tell(fmt::format("going on with point {} of {}, behind {} files", point_.number,
+                              text_of_moment(point_.moment), listed_files().size()));
+    return fill();
+  }
+
+  // The home shard, and the keyspaces that clients use; 0: now.
+  base::Result<std::vector<Part>> parts_at(codec::Moment moment, std::uint64_t home_history_ms) {
+    std::vector<Part> parts(1);
+    parts.front().keyspace.id = kHome;
+    parts.front().keyspace.history_ms = home_history_ms;
+    OSTRAKA_ASSIGN(auto keyspaces, source_.keyspaces(moment));
+    for (model::KeyspaceRecord& keyspace : keyspaces) {
+      if (has_the_keys(keyspace)) {
+        parts.push_back({.keyspace = std::move(keyspace)});
+      }
+    }
+    return parts;
+  }
+
+  base::Status begin() {
+    point_ = empty_point();
+    const Manifest* const before =
+        folder_.points.empty() ? nullptr : &folder_.points.rbegin()->second;
+    const codec::Moment from = before == nullptr ? kAllThatIsKept : before->moment;
+    OSTRAKA_ASSIGN(const std::uint64_t history_ms, source_.home_history_ms());
+    OSTRAKA_ASSIGN(const std::vector<Part> listed, parts_at(0, history_ms));
+    std::vector<Hold> holds;
+    holds.reserve(listed.size());
+    for (const Part& part : listed) {
+      // Without a policy there may be a past as well, of other readers; nobody has asked for it.
+      holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
+    }
+    renewed_ms_ = watcher_.now_ms();
+    OSTRAKA_ASSIGN(const auto fixed, source_.fix(holds));
+    point_.moment = fixed.front().moment;
+    OSTRAKA_ASSIGN(point_.parts, parts_at(point_.moment, history_ms));
+    if (!std::ranges::equal(point_.parts, holds, [](const Part& part, const Hold& hold) {
+          return part.keyspace.id == hold.keyspace;
+        })) {
+      return base::fail(base::ErrorCode::not_found, "a keyspace was made or dropped just then");
+    }
+    for (std::size_t i = 0; i < holds.size(); ++i) {
+      Part& part = point_.parts[i];
+      part.since = holds[i].from == 0 ? point_.moment
+                                      : std::min(std::max(fixed[i].since, from), point_.moment);
+      // Where a database may have been cut since, only the home shard knows when.
+      if (part.keyspace.database < kHomeDatabases &&
+          (before == nullptr || before->find(part.keyspace.id) == nullptr)) {
+        part.since = std::max(part.since, point_.parts.front().since);
+      }
+    }
+    OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
+    OSTRAKA_TRY(files_.sync_directory("."));
+    OSTRAKA_TRY(save());
+    return fill();
+  }
+
+  // Of the parts that are left.
+  base::Status renew() {
+    const auto left = std::span(point_.parts).subspan(point_.unfinished->part);
+    std::vector<Hold> holds;
+    for (const Part& part : left) {
+      holds.push_back({part.keyspace.id, part.since});
+    }
+    renewed_ms_ = watcher_.now_ms();
+    OSTRAKA_ASSIGN(const auto kept, source_.renew(holds));
+    for (std::size_t i = 0; i < left.size(); ++i) {
+      if (kept[i].since > left[i].since) {
+        return base::fail(base::ErrorCode::past_is_gone,
+                          fmt::format("the cluster keeps the values of {} no longer",
+                                      text_of_moment(point_.moment)));
+      }
+    }
+    return {};
+  }
+
+  base::Status keep_lease() {
+    const std::int64_t passed_ms = watcher_.now_ms() - renewed_ms_;
+    return passed_ms < 0 || passed_ms >= options_.lease_ms / kRenewalsInLease ? renew()
+                                                                              : base::Status();
+  }
+
+  [[nodiscard]] std::set<std::uint32_t> listed_files() const {
+    std::set<std::uint32_t> numbers;
+    for (const Part& part : point_.parts) {
+      for (const RowsFile& file : part.files) {
+        numbers.insert(file.number);
+      }
+    }
+    return numbers;
+  }
+
+  // What was written behind the place. Gives the highest number that stays.
+  base::Result<std::uint32_t> remove_unlisted() {
+    const std::set<std::uint32_t> numbers = listed_files();
+    std::set<std::string> listed;
+    for (const std::uint32_t number : numbers) {
+      listed.insert(rows_path(point_.number, number));
+    }
+    OSTRAKA_ASSIGN(const auto names, files_.list(point_path(point_.number)));
+    for (const std::string& name : names) {
+      const std::string path = point_path(point_.number) + "/" + name;
+      if (name.ends_with(kRowsSuffix) && !listed.contains(path)) {
+        OSTRAKA_TRY(files_.remove(path));
+      }
+    }
+    return numbers.empty() ? 0 : *numbers.rbegin();
+  }
+
+  base::Status fill() {
+    Writing writing{.files = files_,
+                    .point = point_,
+                    .chain = chain_,
+                    .file_bytes = options_.file_bytes,
+                    .keep_lease = [this] { return keep_lease(); }};
+    OSTRAKA_ASSIGN(writing.last_file, remove_unlisted());
+    for (Place& place = *point_.unfinished; place.part < point_.parts.size();
+         place = {.part = place.part + 1}) {
+      OSTRAKA_TRY(fill_part(writing));
+    }
+    point_.unfinished.reset();
+    OSTRAKA_TRY(save());
+    OSTRAKA_TRY(files_.remove(unfinished_path(point_.number)));
+    return files_.sync_directory(point_path(point_.number));
+  }
+
+  base::Status fill_part(Writing& writing) {
+    Place& place = *point_.unfinished;
+    std::deque<KindWriter> kinds;
+    for (std::size_t kind = 0; kind < kRowKinds; ++kind) {
+      kinds.emplace_back(writing, static_cast<codec::RowKind>(kind));
+    }
+    do {
+      if (unsaved_bytes_ >= options_.file_bytes) {
+        for (KindWriter& kind : kinds) {
+          OSTRAKA_TRY(kind.end_file());
+        }
+        OSTRAKA_TRY(save());
+      }
+      OSTRAKA_TRY(keep_lease());
+      OSTRAKA_ASSIGN(const std::string answer,
+                     source_.rows(point_.parts[place.part], point_.moment, place));
+      OSTRAKA_TRY(store(answer, kinds));
+      unsaved_bytes_ += answer.size();
+      watcher_.on_rows(point_, answer.size());
+    } while (!place.cursor.empty());
+    for (KindWriter& kind : kinds) {
+      OSTRAKA_TRY(kind.finish());
+    }
+    return {};
+  }
+
+  base::Status store(base::ByteView answer, std::deque<KindWriter>& kinds) {
+    const std::optional<codec::PastRows> rows = codec::read_past_rows(answer);
+    base::Reader in(rows.has_value() ? rows->rows : base::ByteView());
+    while (in.remaining() > 0) {
+      const base::ByteView key = in.bytes();
+      const base::ByteView value = in.bytes();
+      if (in.ok()) {
+        OSTRAKA_TRY(kinds[static_cast<std::size_t>(rows->kind)].add(key, value));
+      }
+    }
+    if (!rows.has_value() || !in.ok()) {
+      return base::fail(base::ErrorCode::malformed, "the cluster's rows cannot be read");
+    }
+    point_.unfinished->position = rows->position;
+    point_.unfinished->cursor = rows->cursor;
+    return {};
+  }
+
+  // The names of the files are durable before anything names them.
+  base::Status save() {
+    unsaved_bytes_ = 0;
+    OSTRAKA_TRY(files_.sync_directory(point_path(point_.number)));
+    if (!point_.unfinished.has_value()) {
+      return port::replace_file(files_, manifest_path(point_.number), encode(point_));
+    }
+    point_.unfinished->saved_ms = watcher_.now_ms();
+    return port::replace_file(files_, unfinished_path(point_.number), encode(point_));
+  }
+
+  port::FileSystem& files_;
+  Source& source_;
+  Watcher& watcher_;
+  const CreateOptions& options_;
+  Folder folder_;
+  std::string cluster_;
+  std::vector<Manifest> chain_;  // that the point stands on
+  Manifest point_;
+  std::int64_t renewed_ms_ = 0;
+  std::uint64_t unsaved_bytes_ = 0;
+};
+
+}  // namespace
+
+base::Result<Manifest> create(port::FileSystem& files, Source& source, Watcher& watcher,
+                              const CreateOptions& options) {
+  return Creation(files, source, watcher, options).run();
+}
+
+}  // namespace ostraka::backup

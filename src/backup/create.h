@@ -1,0 +1,77 @@
+// Adds a point to a folder, or goes on with the one that was begun.
+//
+// Threads: one; blocking. The caller has the lock of the folder.
+#pragma once
+
+#include "backup/manifest.h"
+#include "port/file_system.h"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace ostraka::backup {
+
+// What a keyspace keeps from a moment on stays for the lease; 0: from now on.
+struct Hold {
+  model::KeyspaceId keyspace;
+  codec::Moment from = 0;
+};
+
+// The cluster, as OSTRAKA.BACKUP shows it. It bridges outages as far as it wants to; past_is_gone
+// and not_found say that this moment cannot be had any more.
+class Source {
+ public:
+  Source() = default;
+  Source(const Source&) = delete;
+  Source& operator=(const Source&) = delete;
+  virtual ~Source() = default;
+
+  [[nodiscard]] virtual base::Result<std::string> identity() = 0;
+  // For how long databases 0 to 15 keep former values.
+  [[nodiscard]] virtual base::Result<std::uint64_t> home_history_ms() = 0;
+  // As of a moment; 0: now.
+  [[nodiscard]] virtual base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
+      codec::Moment moment) = 0;
+  // One for each keyspace.
+  [[nodiscard]] virtual base::Result<std::vector<codec::FixedMoment>> fix(
+      std::span<const Hold> holds) = 0;
+  // The lease begins anew.
+  [[nodiscard]] virtual base::Result<std::vector<codec::FixedMoment>> renew(
+      std::span<const Hold> holds) = 0;
+  // The next ones of the part, as codec::read_past_rows() takes them.
+  [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Moment moment,
+                                                       const Place& place) = 0;
+};
+
+// Whoever waits for the backup.
+class Watcher {
+ public:
+  Watcher() = default;
+  Watcher(const Watcher&) = delete;
+  Watcher& operator=(const Watcher&) = delete;
+  virtual ~Watcher() = default;
+
+  [[nodiscard]] virtual std::int64_t now_ms() = 0;
+  // What was decided, for people.
+  virtual void tell(const std::string& line) = 0;
+  // Behind each answer, with its bytes. May take its time: that is the pace.
+  virtual void on_rows(const Manifest& point, std::size_t bytes) = 0;
+  // In front of another attempt.
+  virtual void pause() = 0;
+};
+
+struct CreateOptions {
+  bool is_full = false;  // stands on no other point
+  // Before compression. As much is read from the cluster between two places where it can go on.
+  std::uint64_t file_bytes = std::uint64_t{64} << 20;
+  std::int64_t lease_ms = 600'000;  // that of the source
+};
+
+// Errors: identity_mismatch (the folder is another cluster's), corruption (of what the point would
+// stand on), those of the source and of the files.
+[[nodiscard]] base::Result<Manifest> create(port::FileSystem& files, Source& source,
+                                            Watcher& watcher, const CreateOptions& options);
+
+}  // namespace ostraka::backup

@@ -1,0 +1,28 @@
+// What the files of a backup are called, from its folder.
+#pragma once
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace ostraka::backup {
+
+inline constexpr std::string_view kPointPrefix = "point-";
+inline constexpr std::string_view kRowsSuffix = ".rows";
+
+[[nodiscard]] inline std::string point_path(std::uint32_t point) {
+  return fmt::format("{}{:06}", kPointPrefix, point);
+}
+[[nodiscard]] inline std::string manifest_path(std::uint32_t point) {
+  return point_path(point) + "/manifest";
+}
+[[nodiscard]] inline std::string unfinished_path(std::uint32_t point) {
+  return point_path(point) + "/unfinished";
+}
+[[nodiscard]] inline std::string rows_path(std::uint32_t point, std::uint32_t file) {
+  return fmt::format("{}/{:06}{}", point_path(point), file, kRowsSuffix);
+}
+
+}  // namespace ostraka::backup

@@ -1,0 +1,96 @@
+// What one point of a backup consists of. Format: docs/formats/backup.md.
+//
+// Threads: values and pure functions.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "codec/past.h"
+#include "model/directory.h"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::backup {
+
+// Stands for the whole home shard: databases 0 to 15, the directory, functions and scripts.
+inline constexpr model::KeyspaceId kHome{1};
+inline constexpr std::uint32_t kHomeDatabases = 16;
+inline constexpr std::size_t kRowKinds =
+    static_cast<std::size_t>(codec::RowKind::former_keyspaces) + 1;
+
+// Rows of these kinds are stored where they differ from the point before; the others each time.
+[[nodiscard]] constexpr bool is_inherited(codec::RowKind kind) {
+  return kind == codec::RowKind::record || kind == codec::RowKind::element;
+}
+
+// Whether clients use this keyspace, and not its database in the home shard.
+[[nodiscard]] inline bool has_the_keys(const model::KeyspaceRecord& keyspace) {
+  return keyspace.phase != model::CutPhase::filling &&
+         keyspace.phase != model::CutPhase::taking_over;
+}
+
+struct RowsFile {
+  std::uint32_t number = 0;  // within its point, from 1
+  codec::RowKind kind = codec::RowKind::record;
+  std::uint64_t bytes = 0;
+  std::uint64_t index_at = 0;
+  std::uint64_t checksum = 0;
+  std::string last_key = {};
+  friend bool operator==(const RowsFile&, const RowsFile&) = default;
+};
+
+// A keyspace in shards, or the home shard.
+struct Part {
+  model::KeyspaceRecord keyspace = {};  // of the home shard: `id` and `history_ms`
+  codec::Moment since = 0;              // from here to the moment of the point it can be restored
+  std::uint64_t rows = 0;               // that the cluster gave
+  std::vector<RowsFile> files = {};     // those of one kind in the order of their keys
+  friend bool operator==(const Part&, const Part&) = default;
+};
+
+// Where a point that is not finished goes on.
+struct Place {
+  std::size_t part = 0;
+  std::string position = {};
+  std::string cursor = {};
+  std::array<std::string, kRowKinds> last_keys = {};  // of that part; empty: none came yet
+  std::int64_t saved_ms = 0;                          // by the clock of the tool
+  friend bool operator==(const Place&, const Place&) = default;
+};
+
+struct Manifest {
+  std::string cluster = {};
+  std::uint32_t number = 0;
+  codec::Moment moment = 0;
+  // Of the point that this one has the differences from; 0: it has everything.
+  std::uint32_t base = 0;
+  codec::Moment base_moment = 0;
+  std::vector<Part> parts = {};  // the home shard first
+  std::optional<Place> unfinished = {};
+  friend bool operator==(const Manifest&, const Manifest&) = default;
+
+  // Null: there is none.
+  [[nodiscard]] const Part* find(model::KeyspaceId keyspace) const;
+  // Of its own files of rows.
+  [[nodiscard]] std::uint64_t bytes() const;
+};
+
+// "2026-03-01T14:30:05.250Z": the millisecond in which it lies.
+[[nodiscard]] std::string text_of_moment(codec::Moment moment);
+// "databases 0 to 15", or "keyspace 'orders' (database 17)".
+[[nodiscard]] std::string name_of(const model::KeyspaceRecord& keyspace);
+
+[[nodiscard]] std::string encode(const Manifest& manifest);
+// Errors: corruption, format_unknown.
+[[nodiscard]] base::Result<Manifest> decode_manifest(base::ByteView encoded);
+// A record of the directory, of a keyspace or of a shard, without its key. Errors: malformed,
+// format_unknown.
+[[nodiscard]] base::Result<model::KeyspaceRecord> decode_keyspace(base::ByteView encoded);
+[[nodiscard]] base::Result<model::ShardRecord> decode_shard(base::ByteView encoded);
+
+}  // namespace ostraka::backup

@@ -1,0 +1,142 @@
+#include "cli/internal/backup_client.h"
+
+#include <fmt/format.h>
+
+#include <string_view>
+#include <thread>
+#include <utility>
+
+namespace ostraka::cli {
+namespace {
+
+const base::Duration kBackupAnswerMax = base::Duration::seconds(10);
+constexpr std::chrono::milliseconds kBackupPause{100};
+
+// `busy`: it passes.
+base::Error error_in(const std::string& reply) {
+  if (is_passing(reply) || reply.starts_with("TOOSTALE") || reply.starts_with("ERR DB index")) {
+    return {base::ErrorCode::busy, reply};
+  }
+  if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::past_is_gone)))) {
+    return {base::ErrorCode::past_is_gone, "the cluster keeps the values of that moment no longer"};
+  }
+  if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::not_found)))) {
+    return {base::ErrorCode::not_found, "a keyspace was made or dropped meanwhile"};
+  }
+  return {base::ErrorCode::invalid_argument,
+          is_unknown_command(reply) ? "this server is no Ostraka that knows backups" : reply};
+}
+
+}  // namespace
+
+BackupClient::BackupClient(RedisServer server, Options options, Progress& progress)
+    : server_(std::move(server)), options_(options), progress_(progress) {}
+
+base::Result<Reply> BackupClient::call_once(const std::vector<std::string>& words,
+                                            std::uint32_t database) {
+  if (!client_.has_value()) {
+    OSTRAKA_ASSIGN(client_, server_.connect(kBackupAnswerMax));
+    database_ = 0;
+  }
+  if (database != database_) {
+    OSTRAKA_ASSIGN(Reply selected, client_->call({"SELECT", std::to_string(database)}));
+    if (selected.is_error()) {
+      return selected;
+    }
+    database_ = database;
+  }
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  return client_->call(views);
+}
+
+base::Result<Reply> BackupClient::call(const std::vector<std::string>& words,
+                                       std::uint32_t database) {
+  for (const auto since = std::chrono::steady_clock::now();;) {
+    base::Result<Reply> reply = call_once(words, database);
+    if (!reply.has_value()) {
+      client_.reset();
+      if (reply.error().code == base::ErrorCode::unauthenticated) {
+        return reply;
+      }
+      OSTRAKA_TRY(wait(since, reply.error().to_string()));
+    } else if (!reply->is_error()) {
+      return reply;
+    } else if (base::Error error = error_in(reply->text); error.code != base::ErrorCode::busy) {
+      return std::unexpected(std::move(error));
+    } else {
+      OSTRAKA_TRY(wait(since, error.context));
+    }
+  }
+}
+
+base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
+                                const std::string& problem) {
+  if (std::chrono::steady_clock::now() - since >= options_.patience) {
+    return base::fail(base::ErrorCode::connection_refused,
+                      fmt::format("{} did not serve for {} s: {}", server_.address,
+                                  options_.patience.count(), problem));
+  }
+  if (progress_.is_due()) {
+    progress_.show("waiting for the cluster: " + problem);
+  }
+  std::this_thread::sleep_for(kBackupPause);
+  return {};
+}
+
+base::Result<std::string> BackupClient::identity() {
+  OSTRAKA_ASSIGN(Reply reply, call({kBackupCommand, "IDENTITY"}));
+  return std::move(reply.text);
+}
+
+base::Result<std::uint64_t> BackupClient::home_history_ms() {
+  OSTRAKA_ASSIGN(const Reply reply, call({kBackupCommand, "HISTORY"}));
+  return static_cast<std::uint64_t>(reply.integer);
+}
+
+base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(codec::Moment moment) {
+  OSTRAKA_ASSIGN(const Reply reply, call({kBackupCommand, "KEYSPACES", std::to_string(moment)}));
+  std::vector<model::KeyspaceRecord> records;
+  for (const Reply& item : reply.items) {
+    OSTRAKA_ASSIGN(records.emplace_back(), backup::decode_keyspace(item.text));
+  }
+  return records;
+}
+
+base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
+    const char* question, std::span<const backup::Hold> holds) {
+  std::vector<std::string> words = {kBackupCommand, question, std::to_string(options_.lease_ms)};
+  for (const backup::Hold& each : holds) {
+    words.push_back(std::to_string(each.keyspace.value()));
+    words.push_back(std::to_string(each.from));
+  }
+  OSTRAKA_ASSIGN(const Reply reply, call(words));
+  if (reply.items.size() != 2 * holds.size()) {
+    return base::fail(base::ErrorCode::malformed, fmt::format("the answer to {}", question));
+  }
+  std::vector<codec::FixedMoment> fixed;
+  for (std::size_t i = 0; i < reply.items.size(); i += 2) {
+    fixed.push_back({.moment = reply.items[i].integer, .since = reply.items[i + 1].integer});
+  }
+  return fixed;
+}
+
+base::Result<std::vector<codec::FixedMoment>> BackupClient::fix(
+    std::span<const backup::Hold> holds) {
+  return hold("FIX", holds);
+}
+
+base::Result<std::vector<codec::FixedMoment>> BackupClient::renew(
+    std::span<const backup::Hold> holds) {
+  return hold("RENEW", holds);
+}
+
+base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Moment moment,
+                                             const backup::Place& place) {
+  OSTRAKA_ASSIGN(
+      Reply reply,
+      call({kBackupCommand, "ROWS", std::to_string(part.keyspace.id.value()),
+            std::to_string(moment), std::to_string(part.since), place.position, place.cursor}));
+  return std::move(reply.text);
+}
+
+}  // namespace ostraka::cli

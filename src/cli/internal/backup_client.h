@@ -1,0 +1,63 @@
+// The cluster as `ostraka backup` asks it: over the Redis protocol, and again while it does not
+// answer, or says that it cannot just now. Each request may therefore come twice.
+//
+// Threads: one. Errors: connection_refused (no answer for all of its patience), past_is_gone,
+// not_found (of a keyspace), invalid_argument with what the cluster says, malformed.
+#pragma once
+
+#include "backup/create.h"
+#include "cli/internal/progress.h"
+#include "cli/internal/redis_server.h"
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::cli {
+
+class BackupClient final : public backup::Source {
+ public:
+  struct Options {
+    std::chrono::seconds patience{60};
+    std::int64_t lease_ms = 0;
+  };
+  BackupClient(RedisServer server, Options options, Progress& progress);
+
+  // A database that the node has not heard of yet is waited for.
+  [[nodiscard]] base::Result<Reply> call(const std::vector<std::string>& words,
+                                         std::uint32_t database = 0);
+  // Between two attempts at something that has not come about since `since`; the error when the
+  // patience is over.
+  [[nodiscard]] base::Status wait(std::chrono::steady_clock::time_point since,
+                                  const std::string& problem);
+  [[nodiscard]] const RedisServer& server() const { return server_; }
+
+  [[nodiscard]] base::Result<std::string> identity() override;
+  [[nodiscard]] base::Result<std::uint64_t> home_history_ms() override;
+  [[nodiscard]] base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
+      codec::Moment moment) override;
+  [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> fix(
+      std::span<const backup::Hold> holds) override;
+  [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> renew(
+      std::span<const backup::Hold> holds) override;
+  [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Moment moment,
+                                               const backup::Place& place) override;
+
+ private:
+  [[nodiscard]] base::Result<Reply> call_once(const std::vector<std::string>& words,
+                                              std::uint32_t database);
+  [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> hold(
+      const char* question, std::span<const backup::Hold> holds);
+
+  RedisServer server_;
+  Options options_;
+  Progress& progress_;
+  std::optional<RedisClient> client_;
+  std::uint32_t database_ = 0;  // of the connection
+};
+
+inline constexpr const char* kBackupCommand = "OSTRAKA.BACKUP";
+
+}  // namespace ostraka::cli

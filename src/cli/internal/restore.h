@@ -1,0 +1,25 @@
+// `ostraka backup restore`: a point of a folder into a cluster.
+//
+// Threads: one. Prints, and gives the exit code.
+#pragma once
+
+#include "backup/plan.h"
+#include "cli/internal/backup_client.h"
+#include "cli/internal/progress.h"
+#include "port/file_system.h"
+
+#include <string>
+
+namespace ostraka::cli {
+
+struct RestoreOptions {
+  backup::Wish wish;
+  std::string http;   // empty: not given
+  std::string spool;  // a folder, for large values
+};
+
+[[nodiscard]] int restore_backup(port::FileSystem& files, const backup::Folder& folder,
+                                 BackupClient& client, Progress& progress,
+                                 const RestoreOptions& options);
+
+}  // namespace ostraka::cli

@@ -1,0 +1,181 @@
+#include "cli/internal/restore_keyspaces.h"
+
+#include "cli/internal/admin_client.h"
+#include "cli/internal/http_client.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+
+namespace ostraka::cli {
+namespace {
+
+const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
+// By the numbers of model::ReadSpread.
+constexpr std::array<const char*, 8> kReadsNames = {"near",
+                                                    "round-robin",
+                                                    "weighted",
+                                                    "random",
+                                                    "least-connections",
+                                                    "weighted-least-connections",
+                                                    "source",
+                                                    "latency"};
+// More come by themselves where the data needs them.
+constexpr std::size_t kRestoredShardsMax = 256;
+
+nlohmann::ordered_json definition_of(const backup::Restored& restored) {
+  const model::KeyspaceRecord& keyspace = *restored.keyspace;
+  const bool is_range = keyspace.partition == model::Partition::range;
+  nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
+                              {"partition", is_range ? "range" : "slots"},
+                              {"replicas", keyspace.replicas},
+                              {"spread", keyspace.spread},
+                              {"prefer_leader", keyspace.prefer_leader},
+                              {"split_bytes", keyspace.split_bytes},
+                              {"split_ops", keyspace.split_ops},
+                              {"reads", kReadsNames.at(static_cast<std::size_t>(keyspace.reads))}};
+  if (is_range) {
+    body["split_at"] = restored.cuts;
+  } else {
+    body["shards"] = std::clamp<std::size_t>(restored.shards, 1, kRestoredShardsMax);
+  }
+  if (keyspace.database >= backup::kHomeDatabases) {
+    body["name"] = keyspace.name;
+    body["database"] = keyspace.database;
+  } else {
+    body["new_name"] = keyspace.name;
+  }
+  return body;
+}
+
+}  // namespace
+
+// `busy`: it may be asked again.
+base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
+                                                            const nlohmann::ordered_json& body) {
+  const auto answer = http_call(http_,
+                                {.method = body.is_null() ? "GET" : "POST",
+                                 .path = "/admin/" + what,
+                                 .body = body.is_null() ? "" : to_body(body),
+                                 .password = client_.server().password,
+                                 .tls = client_.server().tls.get()},
+                                body.is_null() ? kSilenceMax : kKeyspaceAnswerMax);
+  if (!answer.has_value()) {
+    return base::fail(base::ErrorCode::busy,
+                      fmt::format("--http {}: {}", http_, answer.error().to_string()));
+  }
+  auto json = nlohmann::ordered_json::parse(answer->body, nullptr, /*allow_exceptions=*/false);
+  if (answer->status == 200 && json.is_object()) {
+    return json;
+  }
+  return base::fail(
+      answer->status >= 500 ? base::ErrorCode::busy : base::ErrorCode::invalid_argument,
+      fmt::format("--http {}: {}", http_, cell(json, "text")));
+}
+
+base::Status RestoredKeyspaces::insist(const std::string& what,
+                                       const nlohmann::ordered_json& body) {
+  for (const auto since = std::chrono::steady_clock::now();;) {
+    const auto answer = ask(what, body);
+    if (answer.has_value() || answer.error().code != base::ErrorCode::busy) {
+      return answer.has_value() ? base::Status() : std::unexpected(answer.error());
+    }
+    OSTRAKA_TRY(client_.wait(since, answer.error().context));
+  }
+}
+
+base::Result<std::optional<model::KeyspaceRecord>> RestoredKeyspaces::find(std::uint32_t database) {
+  OSTRAKA_ASSIGN(auto keyspaces, client_.keyspaces(0));
+  const auto at = std::ranges::find(keyspaces, database, &model::KeyspaceRecord::database);
+  return at == keyspaces.end() ? std::nullopt : std::optional(std::move(*at));
+}
+
+base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
+                                      std::uint64_t home_history_ms) {
+  OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+  bool needs_http = home_history_ms != 0;
+  for (const backup::Restored& restored : plan) {
+    const bool is_there = std::ranges::find(there, restored.database,
+                                            &model::KeyspaceRecord::database) != there.end();
+    needs_http = needs_http || (restored.keyspace.has_value() &&
+                                (!is_there || restored.keyspace->history_ms != 0));
+  }
+  if (!needs_http) {
+    return {};
+  }
+  if (http_.empty()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "keyspaces and their history are set up over HTTP: give --http with the HTTP "
+                      "address of a node of the same cluster");
+  }
+  OSTRAKA_ASSIGN(const auto listed, ask("keyspaces", nullptr));
+  // An address that is left over from another cluster is the likely mistake.
+  for (const auto& keyspace : listed.value("keyspaces", nlohmann::ordered_json::array())) {
+    const std::string name = cell(keyspace, "name");
+    if (cell(keyspace, "partition") != "whole" &&
+        std::ranges::find(there, name, &model::KeyspaceRecord::name) == there.end()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("--http {} is of another cluster than --endpoint: only there "
+                                    "is a keyspace '{}'",
+                                    http_, name));
+    }
+  }
+  return {};
+}
+
+base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
+  if (!restored.keyspace.has_value()) {
+    return {};
+  }
+  const bool is_cut = restored.database < backup::kHomeDatabases;
+  bool is_ordered = false;
+  for (const auto since = std::chrono::steady_clock::now();;) {
+    OSTRAKA_ASSIGN(const auto there, find(restored.database));
+    if (there.has_value() && backup::has_the_keys(*there)) {
+      return {};
+    }
+    std::string problem = backup::name_of(*restored.keyspace) + " does not serve yet";
+    if (!there.has_value() && !is_ordered) {
+      const auto made = ask(is_cut ? "keyspace/alter" : "keyspace/create", definition_of(restored));
+      if (!made.has_value() && made.error().code != base::ErrorCode::busy) {
+        return base::fail(made.error().code,
+                          fmt::format("{} cannot be made: {}", backup::name_of(*restored.keyspace),
+                                      made.error().context));
+      }
+      is_ordered = made.has_value();
+      if (is_ordered) {
+        continue;
+      }
+      problem = made.error().context;
+    } else if (!there.has_value()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("--http {} is of another cluster than --endpoint: {} was made "
+                                    "there, and is empty",
+                                    http_, backup::name_of(*restored.keyspace)));
+    }
+    OSTRAKA_TRY(client_.wait(since, problem));
+  }
+}
+
+base::Status RestoredKeyspaces::set_history(std::span<const backup::Restored> plan,
+                                            std::uint64_t home_history_ms) {
+  OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+  for (const backup::Restored& restored : plan) {
+    const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
+    const bool is_whole = at == there.end();
+    const std::uint64_t wanted = is_whole ? std::exchange(home_history_ms, 0)
+                                 : restored.keyspace.has_value() && at->history_ms == 0
+                                     ? restored.keyspace->history_ms
+                                     : 0;
+    if (wanted != 0) {
+      OSTRAKA_TRY(insist("keyspace/alter",
+                         {{"name", is_whole ? std::to_string(restored.database) : at->name},
+                          {"history_ms", wanted}}));
+    }
+  }
+  return {};
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,43 @@
+// Makes the keyspaces of a backup in a cluster, over HTTP. All of it may be done twice.
+//
+// Threads: one. Errors: those of the client; invalid_argument with what the cluster says.
+#pragma once
+
+#include "backup/plan.h"
+#include "cli/internal/backup_client.h"
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace ostraka::cli {
+
+class RestoredKeyspaces {
+ public:
+  // `http`: empty when it was not given.
+  RestoredKeyspaces(BackupClient& client, std::string http)
+      : client_(client), http_(std::move(http)) {}
+
+  // Nothing is changed: whether the rest can be done. `home_history_ms`: 0 leaves it as it is.
+  [[nodiscard]] base::Status check(std::span<const backup::Restored> plan,
+                                   std::uint64_t home_history_ms);
+  // One that has the number already is taken as it is.
+  [[nodiscard]] base::Status make(const backup::Restored& restored);
+  // Behind the keys, or each of them would leave a former value.
+  [[nodiscard]] base::Status set_history(std::span<const backup::Restored> plan,
+                                         std::uint64_t home_history_ms);
+
+ private:
+  [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
+  [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
+                                                         const nlohmann::ordered_json& body);
+  [[nodiscard]] base::Status insist(const std::string& what, const nlohmann::ordered_json& body);
+
+  BackupClient& client_;
+  std::string http_;
+};
+
+}  // namespace ostraka::cli

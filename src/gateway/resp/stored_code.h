@@ -1,0 +1,22 @@
+// The libraries of functions and the loaded scripts in a dump of the home shard, as clients sent
+// them.
+//
+// Threads: that of the dump.
+#pragma once
+
+#include "base/result.h"
+
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+class Dump;
+}
+
+namespace ostraka::gateway::resp {
+
+// Errors: those of the dump; corruption.
+[[nodiscard]] base::Result<std::vector<std::string>> libraries_in(kv::Dump& dump);
+[[nodiscard]] base::Result<std::vector<std::string>> scripts_in(kv::Dump& dump);
+
+}  // namespace ostraka::gateway::resp
