@@ -23,6 +23,14 @@ bool is_moment_lost(const base::Error& error) {
   return error.code == base::ErrorCode::past_is_gone || error.code == base::ErrorCode::not_found;
 }
 
+std::vector<Hold> holds_of(std::span<const Part> parts) {
+  std::vector<Hold> holds;
+  for (const Part& part : parts) {
+    holds.push_back({part.keyspace.id, part.since});
+  }
+  return holds;
+}
+
 class Creation {
  public:
   Creation(port::FileSystem& files, Source& source, Watcher& watcher, const CreateOptions& options)
@@ -47,6 +55,7 @@ class Creation {
       done = begin();
     }
     OSTRAKA_TRY(done);
+    source_.let_go(point_.moment, holds_of(point_.parts));
     return std::move(point_);
   }
 
@@ -122,7 +131,6 @@ class Creation {
       // Without a policy there may be a past as well, of other readers; nobody has asked for it.
       holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
     }
-    renewed_ms_ = watcher_.now_ms();
     OSTRAKA_ASSIGN(const auto fixed, source_.fix(holds));
     point_.moment = fixed.front().moment;
     OSTRAKA_ASSIGN(point_.parts, parts_at(point_.moment, history_ms));
@@ -141,6 +149,7 @@ class Creation {
         part.since = std::max(part.since, point_.parts.front().since);
       }
     }
+    OSTRAKA_TRY(renew());
     OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
     OSTRAKA_TRY(files_.sync_directory("."));
     OSTRAKA_TRY(save());
@@ -150,12 +159,8 @@ class Creation {
   // Of the parts that are left.
   base::Status renew() {
     const auto left = std::span(point_.parts).subspan(point_.unfinished->part);
-    std::vector<Hold> holds;
-    for (const Part& part : left) {
-      holds.push_back({part.keyspace.id, part.since});
-    }
     renewed_ms_ = watcher_.now_ms();
-    OSTRAKA_ASSIGN(const auto kept, source_.renew(holds));
+    OSTRAKA_ASSIGN(const auto kept, source_.renew(point_.moment, holds_of(left)));
     for (std::size_t i = 0; i < left.size(); ++i) {
       if (kept[i].since > left[i].since) {
         return base::fail(base::ErrorCode::past_is_gone,

@@ -34,12 +34,14 @@ class Source {
   // As of a moment; 0: now.
   [[nodiscard]] virtual base::Result<std::vector<model::KeyspaceRecord>> keyspaces(
       codec::Moment moment) = 0;
-  // One for each keyspace.
+  // One for each keyspace. They are held for some seconds only.
   [[nodiscard]] virtual base::Result<std::vector<codec::FixedMoment>> fix(
       std::span<const Hold> holds) = 0;
-  // The lease begins anew.
+  // The lease of the point with this moment begins, or does so anew.
   [[nodiscard]] virtual base::Result<std::vector<codec::FixedMoment>> renew(
-      std::span<const Hold> holds) = 0;
+      codec::Moment moment, std::span<const Hold> holds) = 0;
+  // It ends; should that fail, by itself.
+  virtual void let_go(codec::Moment moment, std::span<const Hold> holds) = 0;
   // The next ones of the part, as codec::read_past_rows() takes them.
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Moment moment,
                                                        const Place& place) = 0;

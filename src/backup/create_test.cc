@@ -53,10 +53,12 @@ class MapCluster final : public Source, public Watcher {
     kept[moment] = now;
     return std::vector(holds.size(), codec::FixedMoment{.moment = moment, .since = since});
   }
-  base::Result<std::vector<codec::FixedMoment>> renew(std::span<const Hold> holds) override {
+  base::Result<std::vector<codec::FixedMoment>> renew(codec::Moment /*moment*/,
+                                                      std::span<const Hold> holds) override {
     ++renewals;
     return std::vector(holds.size(), codec::FixedMoment{.since = since});
   }
+  void let_go(codec::Moment of, std::span<const Hold> /*holds*/) override { given_back = of; }
   // The cursor is the kind and the next key.
   base::Result<std::string> rows(const Part& part, codec::Moment at, const Place& place) override {
     if (++answers == breaks_at) {
@@ -101,6 +103,7 @@ class MapCluster final : public Source, public Watcher {
   int breaks_at = 0;
   base::ErrorCode break_code = base::ErrorCode::connection_refused;
   int renewals = 0;
+  codec::Moment given_back = 0;
   std::int64_t clock_ms = 0;
   std::int64_t pace_ms = 0;
   std::vector<std::string> lines;
@@ -328,10 +331,12 @@ TEST_F(Points, WindowsReachBackToThePointBeforeWhereThereIsAPolicy) {
   EXPECT_THAT(windows(), ElementsAre(60, 60));
 }
 
-TEST_F(Points, TheLeaseIsRenewed) {
+TEST_F(Points, TheLeaseIsRenewedAndGivenBack) {
   cluster_.pace_ms = options_.lease_ms / 4;
-  ASSERT_TRUE(make().has_value());
-  EXPECT_EQ(cluster_.renewals, cluster_.answers - 1);
+  const auto point = make();
+  ASSERT_TRUE(point.has_value());
+  EXPECT_EQ(cluster_.renewals, cluster_.answers);
+  EXPECT_EQ(cluster_.given_back, point->moment);
 }
 
 TEST_F(Points, TheFolderOfAnotherClusterIsRefused) {

@@ -16,7 +16,7 @@ ostraka_module(
     internal/extent.cc
     internal/field_deadlines.cc
     internal/field_operations.cc
-    internal/flush_copy.cc
+    internal/kept_flush.cc
     internal/former_key.cc
     internal/former_rows.cc
     internal/past.cc
@@ -104,7 +104,7 @@ ostraka_module(
     internal/event_names.h
     internal/extent.h
     internal/field_deadlines.h
-    internal/flush_copy.h
+    internal/kept_flush.h
     internal/former_key.h
     internal/former_rows.h
     internal/past.h

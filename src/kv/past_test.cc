@@ -180,6 +180,21 @@ TEST_F(PastTest, AHoldKeepsItsMomentForItsTimeAndNoLonger) {
   EXPECT_EQ(rows_in_history(world), 0U);
 }
 
+TEST_F(PastTest, AnOwnerEndsItsOwnHoldAndNoOther) {
+  const auto hold_for = [this](base::ByteView owner, std::int64_t ms) {
+    shard->run({.code = OpCode::keep_past, .keyspace = kInPieces, .number = ms, .key2 = owner});
+  };
+  hold_for("first", kHourMs);
+  shard->advance_time(10);
+  const codec::Moment second = now();
+  hold_for("second", 1000);
+  crash();
+  hold_for("first", 0);
+  EXPECT_EQ(status_of(*shard).since, second);
+  hold_for("second", 0);
+  EXPECT_EQ(status_of(*shard).since, 0);
+}
+
 TEST_F(PastTest, AHoldReachesBackAsFarAsThePolicyHasKept) {
   set_policy(*shard, 1000);
   shard->advance_time(5000);

@@ -66,6 +66,15 @@ class BlobGarbageTest : public testing::Test {
   std::unique_ptr<port::Engine> engine_;
 };
 
+TEST_F(BlobGarbageTest, FormerValuesLieBesideTheTablesToo) {
+  const auto batch = engine_->new_batch();
+  batch->put(port::Family::history, "former", value_of(0));
+  ASSERT_TRUE(engine_->write(*batch).has_value());
+  engine_->flush([](const base::Status& status) { EXPECT_TRUE(status.has_value()); });
+  executor_.run();
+  EXPECT_GE(files(".blob").first, kValueBytes);
+}
+
 TEST_F(BlobGarbageTest, TakesNoMoreThanAboutTheData) {
   constexpr int kRounds = 80;
   for (int round = 0; round < kRounds; ++round) {

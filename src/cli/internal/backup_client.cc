@@ -103,15 +103,14 @@ base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(codec::
 }
 
 base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
-    const char* question, std::span<const backup::Hold> holds) {
-  std::vector<std::string> words = {kBackupCommand, question, std::to_string(options_.lease_ms)};
+    std::vector<std::string> words, std::span<const backup::Hold> holds) {
   for (const backup::Hold& each : holds) {
     words.push_back(std::to_string(each.keyspace.value()));
     words.push_back(std::to_string(each.from));
   }
   OSTRAKA_ASSIGN(const Reply reply, call(words));
   if (reply.items.size() != 2 * holds.size()) {
-    return base::fail(base::ErrorCode::malformed, fmt::format("the answer to {}", question));
+    return base::fail(base::ErrorCode::malformed, fmt::format("the answer to {}", words[1]));
   }
   std::vector<codec::FixedMoment> fixed;
   for (std::size_t i = 0; i < reply.items.size(); i += 2) {
@@ -122,12 +121,19 @@ base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
 
 base::Result<std::vector<codec::FixedMoment>> BackupClient::fix(
     std::span<const backup::Hold> holds) {
-  return hold("FIX", holds);
+  // Until it is renewed, which follows at once. This one cannot be given back.
+  constexpr std::int64_t kFixedLeaseMs = 15'000;
+  return hold({kBackupCommand, "FIX", std::to_string(kFixedLeaseMs)}, holds);
 }
 
 base::Result<std::vector<codec::FixedMoment>> BackupClient::renew(
-    std::span<const backup::Hold> holds) {
-  return hold("RENEW", holds);
+    codec::Moment moment, std::span<const backup::Hold> holds) {
+  return hold({kBackupCommand, "RENEW", std::to_string(moment), std::to_string(options_.lease_ms)},
+              holds);
+}
+
+void BackupClient::let_go(codec::Moment moment, std::span<const backup::Hold> holds) {
+  static_cast<void>(hold({kBackupCommand, "RENEW", std::to_string(moment), "0"}, holds));
 }
 
 base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Moment moment,

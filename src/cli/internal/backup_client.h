@@ -41,7 +41,8 @@ class BackupClient final : public backup::Source {
   [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> fix(
       std::span<const backup::Hold> holds) override;
   [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> renew(
-      std::span<const backup::Hold> holds) override;
+      codec::Moment moment, std::span<const backup::Hold> holds) override;
+  void let_go(codec::Moment moment, std::span<const backup::Hold> holds) override;
   [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Moment moment,
                                                const backup::Place& place) override;
 
@@ -49,7 +50,7 @@ class BackupClient final : public backup::Source {
   [[nodiscard]] base::Result<Reply> call_once(const std::vector<std::string>& words,
                                               std::uint32_t database);
   [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> hold(
-      const char* question, std::span<const backup::Hold> holds);
+      std::vector<std::string> words, std::span<const backup::Hold> holds);
 
   RedisServer server_;
   Options options_;

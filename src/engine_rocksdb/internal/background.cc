@@ -164,7 +164,8 @@ void RocksEngine::look_at_writes() {
         if (const Database::Use use(*database); use) {
           const bool behind = database->look_at_level0(resting);
           database->pace().SetBytesPerSecond(behind ? kBackgroundPaceMax : wanted);
-          database->look_at_blob_garbage();
+          database->look_at_blob_garbage(port::Family::data);
+          database->look_at_blob_garbage(port::Family::history);
           if (!database->damage().text().empty()) {
             database->set_merging(false);
           } else {

@@ -14,12 +14,12 @@
 
 namespace ostraka::engine_rocksdb {
 
-void Database::look_at_blob_garbage() {
+void Database::look_at_blob_garbage(port::Family family) {
   using Properties = rocksdb::DB::Properties;
-  rocksdb::ColumnFamilyHandle* const data = handle(port::Family::data);
+  rocksdb::ColumnFamilyHandle* const values = handle(family);
   const auto bytes = [&](const std::string& property) {
     std::uint64_t value = 0;  // stays zero when RocksDB cannot tell
-    std::ignore = db_->GetIntProperty(data, property, &value);
+    std::ignore = db_->GetIntProperty(values, property, &value);
     return value;
   };
   const std::uint64_t garbage = bytes(Properties::kLiveBlobFileGarbageSize);
@@ -35,9 +35,9 @@ void Database::look_at_blob_garbage() {
   }
   const bool collect =
       garbage > std::max(alive, ignored) && (!room.is_short() || room.free > alive);
-  if (collect != db_->GetOptions(data).enable_blob_garbage_collection) {
+  if (collect != db_->GetOptions(values).enable_blob_garbage_collection) {
     std::ignore =
-        db_->SetOptions(data, {{"enable_blob_garbage_collection", collect ? "true" : "false"}});
+        db_->SetOptions(values, {{"enable_blob_garbage_collection", collect ? "true" : "false"}});
   }
 }
 

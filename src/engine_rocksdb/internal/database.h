@@ -136,7 +136,7 @@ class Database {
 
   // Has the space of overwritten large values given back, when there is much of it. On the lane of
   // Options, while the database is in use.
-  void look_at_blob_garbage();
+  void look_at_blob_garbage(port::Family family);
 
   // Has those merged away that held much. On the lane of Options, while the database is in use.
   void look_at_removed(const std::vector<port::FamilyRange>& ranges);

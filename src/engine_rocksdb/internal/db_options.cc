@@ -133,7 +133,10 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb::Options& options, por
     // Most reads pass the write buffers by: 2 % of their memory say so without a search.
     to.memtable_prefix_bloom_size_ratio = 0.02;
     to.memtable_whole_key_filtering = true;
-    // Merged again and again, large values would be most of what the disk writes.
+  }
+  if (has_blobs(family)) {
+    // Merged again and again, large values would be most of what the disk writes. And in a table
+    // each would be read with every key beside it.
     to.enable_blob_files = true;
     to.min_blob_size = kBlobBytesMin;
     to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, at each merge (blob_garbage.cc)

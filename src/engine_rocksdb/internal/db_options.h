@@ -20,6 +20,9 @@ inline constexpr int kLevel0FilesResting = 2;
 inline constexpr int kLevel0FilesSmall = 20;  // when they are tiny
 // Values from here on lie beside the tables (blob_garbage.cc).
 inline constexpr std::uint64_t kBlobBytesMin = std::uint64_t{64} << 10;
+[[nodiscard]] constexpr bool has_blobs(port::Family family) {
+  return family == port::Family::data || family == port::Family::history;
+}
 
 // Of flushes and merges together, bytes a second.
 inline constexpr std::int64_t kBackgroundPaceMin = std::int64_t{32} << 20;

@@ -211,7 +211,7 @@ base::Status Applier::prepare_flush(const codec::EntryReader& reader, model::Log
                                     ApplyListener& listener) {
   deliver(listener);
   for (;;) {
-    OSTRAKA_ASSIGN(const bool is_done, flush_copy_.step(reader, index));
+    OSTRAKA_ASSIGN(const bool is_done, kept_flush_.step(reader, index));
     if (is_done) {
       return {};
     }

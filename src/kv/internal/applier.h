@@ -6,7 +6,7 @@
 #include "base/result.h"
 #include "codec/entry.h"
 #include "codec/operation.h"
-#include "kv/internal/flush_copy.h"
+#include "kv/internal/kept_flush.h"
 #include "kv/internal/sessions.h"
 #include "kv/internal/shard_state.h"
 #include "kv/internal/steps.h"
@@ -23,14 +23,14 @@ namespace ostraka::kv {
 class Applier {
  public:
   Applier(ShardState& state, Steps& steps, Sessions& sessions)
-      : state_(state), steps_(steps), sessions_(sessions), flush_copy_(state) {}
+      : state_(state), steps_(steps), sessions_(sessions), kept_flush_(state) {}
 
   [[nodiscard]] base::Status apply(std::span<const port::LogEntry> entries,
                                    ApplyListener& listener);
   // Forgets results that have not been told, and what was begun for an entry.
   void reset() {
     drop();
-    flush_copy_.reset();
+    kept_flush_.reset();
   }
 
  private:
@@ -77,7 +77,7 @@ class Applier {
   ShardState& state_;
   Steps& steps_;
   Sessions& sessions_;
-  FlushCopy flush_copy_;
+  KeptFlush kept_flush_;
   std::vector<codec::Operation> decoded_;
   std::string reply_;
   std::string arena_;  // of results that are not told yet

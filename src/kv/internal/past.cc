@@ -34,14 +34,19 @@ void Past::advance_in_detail() {
     is_dirty_ = true;
   }
   is_dirty_ |= std::erase_if(holds_, [this](const Hold& each) { return each.until <= log_; }) > 0;
+  is_dirty_ |=
+      std::erase_if(owned_, [this](const auto& each) { return each.second.until <= log_; }) > 0;
   set_since();
 }
 
 void Past::set_since() {
   Moment since = 0;
-  if (policy_ms_ != 0 || !holds_.empty()) {
-    const Moment wanted = std::min(now_ - span_of(policy_ms_),  //
-                                   holds_.empty() ? now_ : holds_.front().from);
+  if (policy_ms_ != 0 || !holds_.empty() || !owned_.empty()) {
+    Moment wanted =
+        std::min(now_ - span_of(policy_ms_), holds_.empty() ? now_ : holds_.front().from);
+    for (const auto& [owner, hold] : owned_) {
+      wanted = std::min(wanted, hold.from);
+    }
     since = is_kept() ? std::max(since_, wanted) : std::max<Moment>(now_, 1);
   }
   is_dirty_ |= since != since_;
@@ -73,11 +78,23 @@ void Past::set_policy(std::int64_t ms) {
   set_since();
 }
 
-void Past::hold(Moment from, std::int64_t ms) {
+void Past::hold(Moment from, std::int64_t ms, std::uint64_t owner) {
+  is_dirty_ |= owned_.erase(owner) > 0;
   if (ms > 0) {
-    add_hold({.from = from <= 0 ? now_ : std::min(from, now_), .until = log_ + span_of(ms)});
-    set_since();
+    add_hold(owner, {.from = from <= 0 ? now_ : std::min(from, now_), .until = log_ + span_of(ms)});
   }
+  set_since();
+}
+
+// One too many counts as nobody's: it cannot be ended before its time.
+void Past::add_hold(std::uint64_t owner, const Hold& added) {
+  if (owner == 0 || owned_.size() >= kHoldsMax) {
+    add_hold(added);
+    return;
+  }
+  Hold& hold = owned_.try_emplace(owner, added).first->second;
+  hold = {.from = std::min(hold.from, added.from), .until = std::max(hold.until, added.until)};
+  is_dirty_ = true;
 }
 
 void Past::add_hold(const Hold& added) {
@@ -120,6 +137,9 @@ void Past::absorb(Past other, base::WallTime log_time) {
   for (const Hold& hold : other.holds_) {
     add_hold(hold);
   }
+  for (const auto& [owner, hold] : other.owned_) {
+    add_hold(owner, hold);
+  }
   is_dirty_ = true;
   set_since();
 }
@@ -140,7 +160,12 @@ base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTi
     policy_ms_ = span_of(in.i64()) / codec::kMomentsPerMs;
     while (in.ok() && in.remaining() > 0) {
       const Moment from = bounded(in.i64());
-      holds_.push_back({.from = from, .until = std::max<Moment>(in.i64(), 0)});
+      const Hold hold{.from = from, .until = std::max<Moment>(in.i64(), 0)};
+      if (const std::uint64_t owner = in.u64(); owner == 0) {
+        holds_.push_back(hold);
+      } else {
+        owned_[owner] = hold;
+      }
     }
     if (!in.finished()) {
       return base::fail(base::ErrorCode::corruption, "record of the past");
@@ -162,9 +187,16 @@ std::string Past::encode() const {
   writer.i64(lead_at_);
   writer.i64(since_);
   writer.i64(policy_ms_);
-  for (const Hold& hold : holds_) {
+  const auto write = [&writer](const Hold& hold, std::uint64_t owner) {
     writer.i64(hold.from);
     writer.i64(hold.until);
+    writer.u64(owner);
+  };
+  for (const Hold& hold : holds_) {
+    write(hold, 0);
+  }
+  for (const auto& [owner, hold] : owned_) {
+    write(hold, owner);
   }
   return out;
 }

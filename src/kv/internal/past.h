@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,8 +54,9 @@ class Past {
   // For how long behind this log time all from now on is kept for readers.
   [[nodiscard]] std::int64_t held_ms(base::WallTime log_time) const;
   void set_policy(std::int64_t ms);
-  // What there still is from `from` on (0: now) stays for so long.
-  void hold(Moment from, std::int64_t ms);
+  // What there still is from `from` on (0: now) stays for so long. A hold with an `owner` takes the
+  // place of that one's last, so 0 ms end it.
+  void hold(Moment from, std::int64_t ms, std::uint64_t owner = 0);
   // Keys have changed without leaving their former rows: nothing before now can be read.
   void begin_anew();
   // Takes over the clock and the promises of a neighbour whose keys come here.
@@ -80,6 +82,7 @@ class Past {
   void advance_in_detail();
   [[nodiscard]] Moment running_lead() const;
   void add_hold(const Hold& added);
+  void add_hold(std::uint64_t owner, const Hold& added);
   void set_since();
 
   Moment log_ = 0;
@@ -89,6 +92,7 @@ class Past {
   Moment since_ = 0;
   std::int64_t policy_ms_ = 0;
   std::vector<Hold> holds_;  // both members rise
+  std::map<std::uint64_t, Hold> owned_;
   bool is_dirty_ = false;
 };
 

@@ -1,5 +1,6 @@
 #include "kv/internal/past_operations.h"
 
+#include "base/hash.h"
 #include "codec/past.h"
 
 #include <algorithm>
@@ -17,6 +18,11 @@ void tell_past_status(const ShardState& state, codec::ResultWriter& out) {
                            out);
 }
 
+void hold_past(ShardState& state, const codec::Operation& operation) {
+  state.past.hold(operation.number2, operation.number,
+                  operation.key2.empty() ? 0 : base::hash64(operation.key2));
+}
+
 void keep_past(ShardState& state, const codec::Operation& operation, codec::ResultWriter& out) {
   const codec::Moment closed = Past::bounded(operation.deadline_ms);
   if ((operation.flags & codec::kPastAnyDistance) == 0 && !state.past.is_near(closed)) {
@@ -26,7 +32,7 @@ void keep_past(ShardState& state, const codec::Operation& operation, codec::Resu
   if ((operation.flags & codec::kPastPolicy) != 0) {
     state.past.set_policy(operation.number);
   } else {
-    state.past.hold(operation.number2, operation.number);
+    hold_past(state, operation);
   }
   state.past.reach(closed + 1);
   tell_past_status(state, out);
@@ -34,7 +40,7 @@ void keep_past(ShardState& state, const codec::Operation& operation, codec::Resu
 
 // The shards of other keyspaces are sealed meanwhile: `deadline_ms` is the latest moment of those.
 void fix_moment(ShardState& state, const codec::Operation& operation, codec::ResultWriter& out) {
-  state.past.hold(operation.number2, operation.number);
+  hold_past(state, operation);
   codec::FixedMoment fixed{.since = state.past.since()};
   if ((operation.flags & codec::kPastRenews) == 0) {
     fixed.moment = std::max(state.past.now(), Past::bounded(operation.deadline_ms));

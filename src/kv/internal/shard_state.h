@@ -181,7 +181,7 @@ class ShardState {
   std::unique_ptr<port::WriteBatch> batch;
   Past past;
   FormerRows former{batch};
-  model::LogIndex flush_copied_for;  // the entry whose flush has its former rows (flush_copy.h)
+  model::LogIndex flush_copied_for;  // the entry whose flush has its former rows (kept_flush.h)
   Elements elements;
   Orphans orphans;
   UnwrittenReplies replies{shard};

@@ -34,7 +34,8 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
       holds.push_back({.code = codec::OpCode::keep_past,
                        .keyspace = each.keyspace,
                        .number = each.number,
-                       .number2 = each.number2});
+                       .number2 = each.number2,
+                       .key2 = each.key2});
     }
     ask_every_shard(coordinator_, std::move(holds), attempt_->deadline,
                     [self = shared_from_this()](const base::Result<PastStatuses>& statuses) {

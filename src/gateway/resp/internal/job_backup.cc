@@ -106,8 +106,12 @@ class BackupJob final : public Job {
       ask_keyspaces(context.call, codec::directory_key(model::KeyspaceId()));
       return moment_ >= 0;
     }
-    if (is("fix", 3, kAny) || is("renew", 3, kAny)) {
-      return ask_moment(context.call, arguments, is("fix", 3, kAny) ? 0 : codec::kPastRenews);
+    if (is("fix", 3, kAny)) {
+      return ask_moment(context.call, {}, arguments);
+    }
+    if (is("renew", 4, kAny)) {
+      return backup_number(arguments[0]).has_value() &&
+             ask_moment(context.call, arguments[0], arguments.subspan(1));
     }
     return is("rows", 5, 5) && ask_rows(context.call, arguments);
   }
@@ -155,8 +159,9 @@ class BackupJob final : public Job {
     answer_ = &BackupJob::answer_keyspaces;
   }
 
-  bool ask_moment(codec::CommandBuilder& call, Arguments arguments, std::uint32_t flags) {
-    const std::int64_t lease_ms = backup_number(arguments[0]).value_or(0);
+  // With an `owner` no moment is fixed, and a lease of nothing ends its hold.
+  bool ask_moment(codec::CommandBuilder& call, base::ByteView owner, Arguments arguments) {
+    const std::int64_t lease_ms = backup_number(arguments[0]).value_or(-1);
     for (std::size_t i = 1; i + 1 < arguments.size(); i += 2) {
       const std::optional<model::KeyspaceId> part = backup_part(arguments[i]);
       const std::optional<codec::Moment> from = backup_number(arguments[i + 1]);
@@ -165,12 +170,14 @@ class BackupJob final : public Job {
       }
       call.add({.code = codec::OpCode::fix_moment,
                 .keyspace = *part,
-                .flags = flags,
+                .flags = owner.empty() ? 0 : codec::kPastRenews,
                 .number = lease_ms,
-                .number2 = *from});
+                .number2 = *from,
+                .key2 = owner});
     }
     answer_ = &BackupJob::answer_moment;
-    return lease_ms > 0 && lease_ms <= kBackupLeaseMsMax && arguments.size() % 2 == 1;
+    return lease_ms >= (owner.empty() ? 1 : 0) && lease_ms <= kBackupLeaseMsMax &&
+           arguments.size() % 2 == 1;
   }
 
   bool ask_rows(codec::CommandBuilder& call, Arguments arguments) {

@@ -1,4 +1,4 @@
-#include "kv/internal/flush_copy.h"
+#include "kv/internal/kept_flush.h"
 
 #include "codec/transaction.h"
 #include "kv/internal/former_key.h"
@@ -14,7 +14,7 @@ constexpr std::size_t kFlushCopiedBytes = std::size_t{512} << 10;
 
 }  // namespace
 
-codec::Moment FlushCopy::moment_in(codec::EntryReader commands) const {
+codec::Moment KeptFlush::moment_in(codec::EntryReader commands) const {
   constexpr std::uint32_t kFlushes = codec::kSealEnds | codec::kReleaseCommitted;
   const std::optional<KeyClaim>& seal = state_.claims.seal();
   for (base::ByteView command; seal.has_value() && commands.next(command).value_or(false);) {
@@ -29,7 +29,7 @@ codec::Moment FlushCopy::moment_in(codec::EntryReader commands) const {
 }
 
 // Should the entry not do it, being sent out of turn, a later one will, at the same moment.
-base::Result<bool> FlushCopy::step(codec::EntryReader commands, model::LogIndex index) {
+base::Result<bool> KeptFlush::step(codec::EntryReader commands, model::LogIndex index) {
   const codec::Moment moment = moment_in(commands);
   if (moment <= codec::kTimeless || !state_.extent.bounds().has_value()) {
     return true;

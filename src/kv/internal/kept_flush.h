@@ -15,9 +15,9 @@
 
 namespace ostraka::kv {
 
-class FlushCopy {
+class KeptFlush {
  public:
-  explicit FlushCopy(ShardState& state) : state_(state) {}
+  explicit KeptFlush(ShardState& state) : state_(state) {}
 
   // Before the commands of the entry at `index` of a shard that is sealed. False: there is more to
   // do. Errors: those of the engine.
