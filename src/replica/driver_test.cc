@@ -270,6 +270,11 @@ TEST(DriverProposals, AGapIsRefusedARepeatIsNot) {
   EXPECT_EQ(gap.error().code, base::ErrorCode::sequence_gap);
   ASSERT_TRUE(world.submit(2, set_command("a", "2")).has_value());
   ASSERT_TRUE(world.submit(1, set_command("a", "1")).has_value());
+  // No gap: the leader before has answered 3, late, and it will not be sent again.
+  const std::string fourth = set_command("a", "4");
+  const base::ByteView commands[] = {fourth};
+  EXPECT_TRUE(
+      world.replica->submit_commands(world.session, model::Serial(4), model::Serial(3), commands));
 }
 
 TEST(DriverProposals, WhatFollowsARefusedEntryIsRefusedToo) {

@@ -54,7 +54,12 @@ base::Status Intake::add_commands(model::SessionId session, model::Serial first_
   }
   const auto known = taken_.find(session);
   if (known != taken_.end() && first_serial > known->second.accepted.next()) {
-    return base::fail(base::ErrorCode::sequence_gap, "an earlier command was not proposed");
+    // What lies between may have been answered by an earlier leader: it will not be sent again.
+    if (first_serial > acknowledged.next()) {
+      return base::fail(base::ErrorCode::sequence_gap, "an earlier command was not proposed");
+    }
+    known->second.accepted = acknowledged;
+    known->second.proposed = acknowledged;
   }
   if (expected_.is_on_its_way()) [[unlikely]] {
     expected_.on_arrival(env_.executor.now());
