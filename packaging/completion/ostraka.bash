@@ -34,7 +34,7 @@ _ostraka() {
     'keyspace create') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'keyspace alter') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --split-bytes --split-ops --spread --tls' ;;
+    'keyspace alter') words='--as --cacert --cert --db --endpoint --help --json --key --name --no-wait --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
     'shard') words='--help list merge move recover split transfer unpin' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;

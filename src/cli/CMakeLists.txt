@@ -16,6 +16,7 @@ ostraka_module(
     internal/backup_report.cc
     internal/command_spool.cc
     internal/command_translation.cc
+    internal/database_move.cc
     internal/deadline_release.cc
     internal/demo_cluster.cc
     internal/demo_data.cc
@@ -64,6 +65,7 @@ ostraka_module(
     internal/backup_report.h
     internal/command_spool.h
     internal/command_translation.h
+    internal/database_move.h
     internal/deadline_release.h
     internal/demo_cluster.h
     internal/demo_data.h

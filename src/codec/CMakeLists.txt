@@ -7,6 +7,7 @@ ostraka_module(
     directory.cc
     directory_changes.cc
     entry.cc
+    gate.cc
     http.cc
     log_record.cc
     operation.cc
@@ -30,6 +31,7 @@ ostraka_module(
     directory_changes.h
     entry.h
     field_expiry.h
+    gate.h
     http.h
     log_record.h
     op_code.h

@@ -26,6 +26,10 @@ ostraka_module(
     internal/past_reads.cc
     internal/past_rows.cc
     internal/past_view.cc
+    internal/gate_operations.cc
+    internal/gate_pieces_of.cc
+    internal/gate_put_piece.cc
+    internal/gates.cc
     internal/key_changes.cc
     internal/keyspaces.cc
     internal/maintenance.cc
@@ -115,6 +119,8 @@ ostraka_module(
     internal/past_rows.h
     internal/past_view.h
     internal/read_only_engine.h
+    internal/gate_pieces.h
+    internal/gates.h
     internal/key_changes.h
     internal/keyspaces.h
     internal/maintenance.h
@@ -171,6 +177,9 @@ ostraka_module(
     collection_test.cc
     field_expiry_model_test.cc
     field_expiry_test.cc
+    gate_model_test.cc
+    gate_test.cc
+    gate_world_test.h
     model_test.cc
     operations_test.cc
     past_model_test.cc

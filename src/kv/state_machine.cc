@@ -113,7 +113,7 @@ class StateMachine::Impl {
       }
       if (!state.extent.holds(operation)) {
         results.resize(size);  // the answer to all of the command
-        out.failure(codec::Failure::wrong_shard);
+        out.failure(state.extent.refusal_of({&operation, 1}));
         return {};
       }
       if (!steps.concerns(operation)) [[likely]] {

@@ -14,6 +14,8 @@ ostraka_module(
     internal/copy_frames.cc
     internal/copy_keeper.cc
     internal/copy_watch.cc
+    internal/cut_counts.cc
+    internal/database_requests.cc
     internal/directory_access.cc
     internal/distribution.cc
     internal/engine_choice.cc
@@ -31,6 +33,9 @@ ostraka_module(
     internal/member_changes.cc
     internal/merge_steps.cc
     internal/merger.cc
+    internal/mover.cc
+    internal/mover_calls.cc
+    internal/mover_run.cc
     internal/node_context.cc
     internal/node_impl.cc
     internal/node_report.cc
@@ -43,6 +48,7 @@ ostraka_module(
     internal/repeat_guard.cc
     internal/reported_bounds.cc
     internal/reporting.cc
+    internal/router_calls.cc
     internal/serving.cc
     internal/shard_orders.cc
     internal/shard_recovery.cc
@@ -74,6 +80,7 @@ ostraka_module(
     internal/copy_frames.h
     internal/copy_keeper.h
     internal/copy_watch.h
+    internal/cut_counts.h
     internal/directory_access.h
     internal/distribution.h
     internal/engine_choice.h
@@ -93,6 +100,8 @@ ostraka_module(
     internal/member_changes.h
     internal/merge_steps.h
     internal/merger.h
+    internal/mover.h
+    internal/mover_run.h
     internal/node_context.h
     internal/node_impl.h
     internal/node_report.h
@@ -106,6 +115,7 @@ ostraka_module(
     internal/replica_shard.h
     internal/reported_bounds.h
     internal/reporting.h
+    internal/router_calls.h
     internal/serving.h
     internal/shard_orders.h
     internal/shard_recovery.h
@@ -125,6 +135,7 @@ ostraka_module(
     channels_test.cc
     clock_report_test.cc
     cluster_test.cc
+    cutting_test.cc
     directory_access_test.cc
     engine_test.cc
     gap_test.cc

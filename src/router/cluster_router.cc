@@ -158,14 +158,17 @@ bool ClusterRouter::refuse_write() { return impl_->home.refuse_write(); }
 bool ClusterRouter::ready() const { return impl_->home.ready(); }
 
 std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
-  if (number < kWholeDatabases) {
-    return Router::database(number);
-  }
+  using model::CutPhase;
   const model::KeyspaceRecord* record = map().database(number);
-  if (record == nullptr) {
-    return std::nullopt;
+  const CutPhase phase = record == nullptr ? CutPhase::filling : record->phase;
+  std::optional<Database> found =
+      phase == CutPhase::filling || phase == CutPhase::taking_over
+          ? Router::database(number)
+          : Database{.keyspace = record->id, .partition = record->partition};
+  if (found.has_value()) {
+    found->is_about_to_move = phase == CutPhase::taking_over || phase == CutPhase::handing_back;
   }
-  return Database{.keyspace = record->id, .partition = record->partition};
+  return found;
 }
 
 void ClusterRouter::on_result(model::ShardId shard, model::SessionId session, model::Serial serial,

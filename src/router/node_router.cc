@@ -215,6 +215,11 @@ void NodeRouter::Impl::finish(ClientSession& session, Call& call,
       start_later(session);
     }
   }
+  if (results.has_value() && codec::is_sole_failure(*results, codec::Failure::gate_closed))
+      [[unlikely]] {
+    call.complete(base::fail(base::ErrorCode::database_moves));
+    return;
+  }
   call.complete(results);
 }
 

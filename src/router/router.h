@@ -62,9 +62,11 @@ class Call {
 struct Database {
   model::KeyspaceId keyspace;
   model::Partition partition = model::Partition::whole;
+  bool is_about_to_move = false;  // one of 0 to 15: what is begun now may be turned away
 };
 
-// These exist always; those behind them when somebody made them (ostraka keyspace create).
+// These exist always, whole unless somebody had them cut; those behind them when somebody made them
+// (ostraka keyspace create).
 inline constexpr std::uint32_t kWholeDatabases = 16;
 
 // One client connection's order of operations.

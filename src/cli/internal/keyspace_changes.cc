@@ -1,6 +1,7 @@
 #include "cli/internal/keyspace_changes.h"
 
 #include "cli/commands.h"
+#include "cli/internal/database_move.h"
 
 #include <fmt/format.h>
 
@@ -34,6 +35,9 @@ std::string list_text(const Json& list) {
 void print_definition(const Json& keyspace) {
   fmt::print("{}: {}, clients reach it by SELECT {}\n", cell(keyspace, "name"),
              cell(keyspace, "partition"), cell(keyspace, "database"));
+  if (keyspace.contains("move")) {
+    fmt::print("{}\n", move_text(keyspace));
+  }
   const std::string spread = list_text(keyspace.value("spread", Json::array()));
   const std::string leaders = cell(keyspace, "prefer_leader");
   fmt::print("copies of a shard: {}{}{}\n", number(keyspace, "replicas"),
@@ -71,7 +75,8 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
   show_ = keyspace.add_subcommand("show", "Show one: shards, copies, size, load, what is wrong");
   alter_ = keyspace.add_subcommand("alter", "Change one while it serves");
   for (CLI::App* each : {show_, alter_}) {
-    each->add_option("name,--name", name_, "Its name")->required();
+    each->add_option("name,--name", name_, "Its name; of databases 0 to 15 also the number")
+        ->required();
     endpoint_.declare(*each);
   }
   show_->footer("Example: ostraka keyspace show sessions");
@@ -91,12 +96,25 @@ void KeyspaceChanges::declare_alter() {
   alter_->add_option("--split-ops", split_ops_,
                      "Or one that gets more reads and writes a second; 0 = never");
   alter_->add_option("--reads", reads_, kReadsHelp);
-  alter_->add_option("--partition", partition_, "Cannot change: keys lie by it");
+  CLI::Option* const partition = alter_->add_option(
+      "--partition", partition_,
+      "Of databases 0 to 15: range or slots cuts one into shards, whole puts it back");
+  alter_->add_option("--as", new_name_, "When it is cut: the name of its keyspace (db0 … db15)")
+      ->needs(partition);
+  alter_->add_option("--shards", shards_, "When it is cut by slots: how many (two for each node)");
+  alter_->add_option("--split-at", split_at_, "When it is cut by range: at which keys at first")
+      ->delimiter(',');
+  alter_->add_flag("--no-wait", no_wait_, "Give the order to move, and do not follow it")
+      ->needs(partition);
   alter_->add_option("--db", database_, "Cannot change while the keyspace is there");
   alter_->footer(
       "What is not named stays. Copies are added and removed a few at a time, while it serves.\n"
+      "A database that is cut or put back is copied while it serves; its clients wait for a "
+      "moment\n"
+      "at the end. Until then the --partition that it had takes the order back.\n"
       "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
-      "Example: ostraka keyspace alter sessions --replicas 5 --spread zone");
+      "Examples:\n  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
+      "  ostraka keyspace alter 0 --partition range\n  ostraka keyspace alter 0 --partition whole");
 }
 
 int KeyspaceChanges::run() {
@@ -113,6 +131,10 @@ int KeyspaceChanges::run() {
   }
   if (endpoint_.json) {
     fmt::print("{}\n", answer.dump());
+    return code;
+  }
+  if (cell(answer, "partition") == "whole") {
+    fmt::print("{}\n", database_line(answer));
     return code;
   }
   print_definition(answer);
@@ -140,9 +162,17 @@ int KeyspaceChanges::alter() {
   put("reads", reads_);
   put("partition", partition_);
   put("database", database_);
+  put("new_name", new_name_);
+  put("shards", shards_);
+  if (!split_at_.empty()) {
+    body["split_at"] = split_at_;
+  }
   if (spread_.has_value()) {
     body["spread"] =
         spread_->empty() ? std::vector<std::string>() : CLI::detail::split(*spread_, ',');
+  }
+  if (partition_.has_value()) {
+    return move_database(endpoint_, body, !no_wait_);
   }
   Json answer;
   const int code =

@@ -35,7 +35,11 @@ class KeyspaceChanges {
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::string> reads_;
-  std::optional<std::string> partition_;  // refused by the server, in words
+  std::optional<std::string> partition_;
+  std::optional<std::string> new_name_;
+  std::optional<std::uint32_t> shards_;
+  std::vector<std::string> split_at_;
+  bool no_wait_ = false;
   std::optional<std::uint32_t> database_;
   CLI::App* show_ = nullptr;
   CLI::App* alter_ = nullptr;

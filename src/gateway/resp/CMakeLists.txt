@@ -15,6 +15,7 @@ ostraka_module(
     internal/cardinality.cc
     internal/connection.cc
     internal/cursor_cache.cc
+    internal/database_moves.cc
     internal/databases.cc
     internal/denials.cc
     internal/dispatch.cc
@@ -79,6 +80,7 @@ ostraka_module(
     internal/long_reply.cc
     internal/monitoring.cc
     internal/monitors.cc
+    internal/moving.cc
     internal/noting.cc
     internal/open_commands.cc
     internal/open_transaction.cc
@@ -139,6 +141,7 @@ ostraka_module(
     internal/tracked_client.h
     internal/connection.h
     internal/cursor_cache.h
+    internal/database_moves.h
     internal/databases.h
     internal/denials.h
     internal/dump_stream.h

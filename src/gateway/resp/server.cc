@@ -64,6 +64,23 @@ class Server::Impl final : public ConnectionOwner {
     context_.pause.on_over = [this] {
       each_connection([](Connection& connection) { connection.end_pause(); });
     };
+    look_at_databases();
+  }
+
+  void look_at_databases() {
+    if (context_.options.cluster != nullptr) {
+      return;  // its keyspace is named, not numbered
+    }
+    const DatabaseMoves::News news = context_.moves.look(context_.router, context_.executor.now());
+    if (news == DatabaseMoves::News::none) {
+      return;
+    }
+    context_.pause.ask_always();
+    if (news == DatabaseMoves::News::of_places) {
+      context_.tracking.on_all_written();
+    }
+    each_connection([](Connection& connection) { connection.on_databases_changed(); });
+    blocked_.follow_databases();
   }
 
   base::Result<std::string> listen(port::Network& network, const std::string& address) {
@@ -83,6 +100,7 @@ class Server::Impl final : public ConnectionOwner {
     listeners_.clear();
     context_.draining = true;
     context_.pause.end();
+    context_.pause.on_over();  // also of those who wait for a database
     on_drained_ = std::move(on_drained);
     drain_until_ = until;
     grace_until_ = context_.executor.now() + context_.options.drain_grace;
@@ -221,6 +239,8 @@ std::string Server::address() const { return impl_->address_of_first(); }
 void Server::drain(base::Instant until, port::Closure on_drained) {
   impl_->drain(until, std::move(on_drained));
 }
+
+void Server::look_at_databases() { impl_->look_at_databases(); }
 
 void Server::change_password(std::string password) { impl_->change_password(std::move(password)); }
 

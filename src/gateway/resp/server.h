@@ -43,6 +43,8 @@ class Server {
   // (writes) or TRYAGAIN (reads), and replies that nobody takes are dropped.
   void drain(base::Instant until, port::Closure on_drained);
 
+  // Whenever the router may say something else of databases 0 to 15 than before.
+  void look_at_databases();
   // Of AUTH and HELLO from now on; who is authenticated stays so.
   void change_password(std::string password);
 

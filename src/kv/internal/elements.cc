@@ -91,6 +91,9 @@ void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
   if (former_.is_on()) [[unlikely]] {
     keep_former(row, is_new);
   }
+  if (on_write) [[unlikely]] {
+    on_write(row);
+  }
   const bool was_absent = (trial_ == nullptr && cache_.written(row, value)) || is_new;
   const std::size_t before = top().size();
   RowWrite& write = change(top().lower_bound(row), row, value);
@@ -103,6 +106,9 @@ void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
 void Elements::remove(base::ByteView row) {
   if (former_.is_on()) [[unlikely]] {
     keep_former(row, false);
+  }
+  if (on_write) [[unlikely]] {
+    on_write(row);
   }
   if (trial_ == nullptr) {
     cache_.written(row, std::nullopt);

@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -42,6 +43,8 @@ class Elements final : private RowSource {
   void remove(base::ByteView row);
   // For a new collection, by what its rows begin with.
   void fence(const std::string& rows);
+  // Told of every row that is put or removed; nearly always there is nobody.
+  std::function<void(base::ByteView row)> on_write;
 
   // Memory of what waits and is not leaving.
   [[nodiscard]] std::size_t bytes() const { return pending_bytes_; }

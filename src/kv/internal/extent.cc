@@ -27,14 +27,45 @@ void append_whole(model::KeyspaceId first, model::KeyspaceId last,
 
 constexpr model::KeyspaceId kWholeLast{model::kPartitionedFirst.value() - 1};
 
+// What is about the shard, and the ends of transactions. The home shard decides those of others
+// under the name of database 0, wherever that is.
+bool passes_gates(const codec::Operation& operation) {
+  const OpCode code = operation.code;
+  if (code == OpCode::seal) {
+    return (operation.flags & codec::kSealEnds) != 0;
+  }
+  return codec::has_no_key(code) || codec::is_about_shard(code) || code == OpCode::put_piece ||
+         code == OpCode::release || code == OpCode::settle || code == OpCode::forget ||
+         code == OpCode::has_turn ||
+         (code == OpCode::commit && !model::is_partitioned(operation.keyspace));
+}
+
 }  // namespace
 
-Extent::Extent(const StateMachineOptions& options) : options_(options) {
-  const model::KeyspaceId last = std::min(options.keyspace_last, kWholeLast);
-  if (!options.learns_bounds && options.keyspace_first <= last) {
-    usual_first_ = options.keyspace_first.value();
-    usual_count_ = last.value() - usual_first_ + 1;
-  }
+Extent::Extent(const StateMachineOptions& options) : options_(options) { set_barred({}); }
+
+void Extent::set_barred(std::vector<model::KeyspaceId> barred) {
+  barred_ = std::move(barred);
+  const model::KeyspaceId last = std::min(options_.keyspace_last, kWholeLast);
+  const bool has_usual =
+      !options_.learns_bounds && options_.keyspace_first <= last && barred_.empty();
+  usual_first_ = options_.keyspace_first.value();
+  usual_count_ = has_usual ? last.value() - usual_first_ + 1 : 0;
+}
+
+bool Extent::is_barred(model::KeyspaceId keyspace) const {
+  return std::ranges::find(barred_, keyspace) != barred_.end();
+}
+
+bool Extent::meets_gate(const codec::Operation& operation) const {
+  return (is_barred(operation.keyspace) || is_barred(operation.keyspace2)) &&
+         !passes_gates(operation);
+}
+
+codec::Failure Extent::refusal_of(std::span<const codec::Operation> command) const {
+  return std::ranges::any_of(command, [this](const auto& each) { return meets_gate(each); })
+             ? codec::Failure::gate_closed
+             : codec::Failure::wrong_shard;
 }
 
 bool Extent::holds_whole(model::KeyspaceId keyspace) const {
@@ -69,7 +100,7 @@ bool Extent::holds_in_detail(const codec::Operation& operation) const {
   if (codec::has_no_key(operation.code) || operation.code == OpCode::script_done) {
     return true;  // of no keyspace, or its commands are judged one by one
   }
-  return holds_part_of(operation.keyspace) &&
+  return (barred_.empty() || !meets_gate(operation)) && holds_part_of(operation.keyspace) &&
          (operation.keyspace2.is_none() || holds_part_of(operation.keyspace2)) &&
          (!bounds_.has_value() || holds_positions(operation));
 }

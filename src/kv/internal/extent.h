@@ -8,11 +8,13 @@
 #include "base/bytes.h"
 #include "codec/operation.h"
 #include "codec/position.h"
+#include "codec/result_value.h"
 #include "kv/state_machine.h"
 #include "model/shard.h"
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -36,6 +38,11 @@ class Extent {
     absorbed_ = absorbed;
   }
   [[nodiscard]] bool frozen() const { return frozen_; }
+  // Keyspaces whose gates let no client in (gates.h): holds() says no to all that does not pass.
+  void set_barred(std::vector<model::KeyspaceId> barred);
+  [[nodiscard]] bool is_barred(model::KeyspaceId keyspace) const;
+  // The answer to a command of which holds() has refused an operation.
+  [[nodiscard]] codec::Failure refusal_of(std::span<const codec::Operation> command) const;
 
   // Whether all that the operation looks at or changes is here.
   [[nodiscard]] bool holds(const codec::Operation& operation) const {
@@ -77,6 +84,7 @@ class Extent {
 
  private:
   [[nodiscard]] bool holds_in_detail(const codec::Operation& operation) const;
+  [[nodiscard]] bool meets_gate(const codec::Operation& operation) const;
   [[nodiscard]] bool holds_whole(model::KeyspaceId keyspace) const;
   // Both require bounds.
   [[nodiscard]] bool holds_positions(const codec::Operation& operation) const;
@@ -87,6 +95,7 @@ class Extent {
   bool by_slot_ = false;
   bool frozen_ = false;
   bool absorbed_ = false;
+  std::vector<model::KeyspaceId> barred_;
   // Keyspaces that are whole and here: the answer for nearly every operation, by one comparison.
   std::uint32_t usual_first_ = 0;
   std::uint32_t usual_count_ = 0;

@@ -146,6 +146,9 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_
   }
   state_.pending.note_change(slot);
   state_.awaited.note(slot.key);
+  if (state_.gates.marks()) [[unlikely]] {
+    state_.gates.mark_record(slot.key);
+  }
 }
 
 void LiveKeys::release(const Slot& slot) {
@@ -188,6 +191,9 @@ void LiveKeys::remove(Slot& slot) {
   slot.end_ms = 0;
   slot.version = 0;
   state_.pending.note_change(slot);
+  if (state_.gates.marks() && !planted(base::PlantedBug::kv_change_unmarked)) [[unlikely]] {
+    state_.gates.mark_record(slot.key);
+  }
 }
 
 }  // namespace ostraka::kv

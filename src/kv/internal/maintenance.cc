@@ -136,7 +136,8 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     }
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
-    if (state_.claims.is_staged(state_.extent.key_at(key.user_key))) {
+    if (state_.claims.is_staged(state_.extent.key_at(key.user_key)) ||
+        state_.extent.is_barred(state_.keyspaces.seen_as(key.prefix.keyspace))) {
       continue;  // it would be proposed again and again, in vain
     }
     due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),

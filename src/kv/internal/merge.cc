@@ -88,7 +88,8 @@ bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
   if (!own.has_value() || merge.other == state.shard) {
     return false;
   }
-  const bool is_sealed = state.claims.seal().has_value();  // its bounds have to stay
+  // Its bounds have to stay.
+  const bool is_sealed = state.claims.seal().has_value() || !state.gates.allows_merge();
   switch (merge.step) {
     case codec::MergeStep::freeze:
       return !frozen.has_value() && !is_sealed && !own->lower.empty();

@@ -22,7 +22,7 @@ using codec::OpCode;
 base::Status Operations::execute(std::span<const Operation> operations, model::LogIndex index,
                                  Writer& out) {
   if (!holds_all(operations)) {
-    out.failure(Failure::wrong_shard);
+    out.failure(state_.extent.refusal_of(operations));
     return {};
   }
   OSTRAKA_ASSIGN(const bool passed, pass_guards(operations, out));
@@ -165,6 +165,10 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
       return expire_at(from_now(operation, OpCode::expire_at), out);
     case OpCode::get_expire_in:
       return get_expire(from_now(operation, OpCode::get_expire), out);
+    case OpCode::set_gate:
+    case OpCode::pieces_of:
+    case OpCode::put_piece:
+      return perform_for_mover(operation, out);
     case OpCode::check_version:
     case OpCode::check_element:
     case OpCode::set_if_absent_all:  // a guard that holds

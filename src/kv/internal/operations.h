@@ -147,6 +147,9 @@ class Operations {
   [[nodiscard]] base::Status remove_expired(const Operation& operation, Writer& out);
   void flush_keyspace(const Operation& operation, Writer& out);
   void swap_keyspaces(const Operation& operation, Writer& out);
+  // Of a database that moves (gate_operations.cc).
+  [[nodiscard]] base::Status perform_for_mover(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status set_gate(const Operation& operation, Writer& out);
   // As WATCH and guards see it; 0: the key is absent.
   [[nodiscard]] base::Result<std::uint64_t> version_of(const Operation& operation, bool present,
                                                        const Live& live);

@@ -96,7 +96,7 @@ bool PastReads::admits(std::span<const codec::Operation> operations,
     out.failure(codec::Failure::bad_arguments);
   } else if (state_.extent.frozen() ||
              any([this](const codec::Operation& each) { return !state_.extent.holds(each); })) {
-    out.failure(codec::Failure::wrong_shard);
+    out.failure(state_.extent.refusal_of(operations));
   } else if (!state_.past.is_kept() || earliest < state_.past.since()) {
     out.failure(codec::Failure::past_is_gone);
   } else if (!is_closed) {

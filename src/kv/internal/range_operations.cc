@@ -1,5 +1,6 @@
 #include "base/glob.h"
 #include "base/prng.h"
+#include "codec/gate.h"
 #include "kv/internal/operations.h"
 
 #include <algorithm>
@@ -169,11 +170,16 @@ base::Status Operations::count(const Operation& operation, Writer& out) {
   if (next.empty()) {
     next = state_.extent.behind(end);
   }
-  if (!next.empty()) {
-    out.array(2);
+  const bool with_deadlines = (operation.flags & codec::kCountDeadlines) != 0;
+  if (!next.empty() || with_deadlines) {
+    out.array(with_deadlines ? 4 : 2);
     out.bytes(next);
   }
   out.integer(static_cast<std::int64_t>(count.keys));
+  if (with_deadlines) {
+    out.integer(static_cast<std::int64_t>(count.expiring));
+    out.integer(static_cast<std::int64_t>(count.mean_remaining_ms()));
+  }
   return {};
 }
 

@@ -66,6 +66,7 @@ base::Status ShardState::load() {
   emitted_ = applied.index;
   OSTRAKA_TRY(load_configuration());
   OSTRAKA_TRY(load_bounds());
+  OSTRAKA_TRY(gates.load());
   removals_.fill(applied.index.value() + merge.version_offset);
   OSTRAKA_TRY(claims.load(engine));
   former.reset();

@@ -11,6 +11,7 @@
 #include "kv/internal/elements.h"
 #include "kv/internal/extent.h"
 #include "kv/internal/former_rows.h"
+#include "kv/internal/gates.h"
 #include "kv/internal/key_changes.h"
 #include "kv/internal/keyspaces.h"
 #include "kv/internal/meta_record.h"
@@ -183,6 +184,7 @@ class ShardState {
   FormerRows former{batch};
   model::LogIndex flush_copied_for;  // the entry whose flush has its former rows (kept_flush.h)
   Elements elements;
+  Gates gates{*this};
   Orphans orphans;
   UnwrittenReplies replies{shard};
   bool rests = false;  // keeps nothing of what is read

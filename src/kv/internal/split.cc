@@ -56,6 +56,9 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
       split.child == state.shard || split.child <= model::kHomeShard) {
     return false;
   }
+  if (!state.gates.allows_split()) {
+    return false;
+  }
   // Keys of the child that wait for the engine go in front of its records: later this shard does
   // not know them any more, and a flush would forget them.
   state.emit_pending();
@@ -68,6 +71,7 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   put_beginning(state, split.child, child, state.applied.configuration, index);
   state.past.copy_to(*state.batch, split.child);
   state.set_bounds(std::move(own));
+  state.gates.copy_to(split.child, /*has_lost=*/false);
   const model::ShardId heir =
       planted(base::PlantedBug::kv_claims_lost_in_split) ? state.shard : split.child;
   state.claims.hand_over(*state.batch, heir, [&](base::ByteView key) {
@@ -91,6 +95,7 @@ void put_successor(ShardState& state, model::ShardId successor,
   state.claims.copy_to(*state.batch, successor);
   // Writes of moments that were read may be lost: those must not be read again.
   state.past.clock_alone().copy_to(*state.batch, successor);
+  state.gates.copy_to(successor, /*has_lost=*/true);
 }
 
 }  // namespace ostraka::kv

@@ -72,6 +72,21 @@ base::Status add_keys(ShardState& state, const port::FamilyRange& range, Chain& 
   return it->status();
 }
 
+// With their marks.
+base::Status add_gates(ShardState& state, Chain& chain) {
+  const auto it = state.engine.iterate({.family = port::Family::meta,
+                                        .lower = meta_key(state.shard, MetaKind::gate),
+                                        .upper = meta_key(state.shard, MetaKind::mark) + '\xff'});
+  std::string piece;
+  for (it->seek_first(); it->valid(); it->next()) {
+    base::Writer writer(piece);
+    writer.bytes(it->key().substr(kShardBytes));
+    writer.bytes(it->value());
+    chain.add(piece);
+  }
+  return it->status();
+}
+
 base::Status add_sessions(Sessions& sessions, Chain& chain) {
   std::string piece;
   for (const auto& [id, head] : sessions.all()) {
@@ -119,6 +134,7 @@ base::Result<std::uint64_t> hash_state(ShardState& state, Sessions& sessions) {
     writer.bytes(value);
     chain.add(piece);
   });
+  OSTRAKA_TRY(add_gates(state, chain));
   if (state.extent.frozen()) {  // some replicas have its keys yet, of others a neighbour has them
     OSTRAKA_TRY(add_sessions(sessions, chain));
     return chain.value();

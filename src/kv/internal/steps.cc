@@ -96,7 +96,7 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
     return execute_plain(command, version, out);
   }
   if (!operations_.holds_all(command)) {
-    out.failure(Failure::wrong_shard);
+    out.failure(state_.extent.refusal_of(command));
     return {};
   }
   if (!is_well_formed(command, state_.extent.bounds().has_value())) {

@@ -29,6 +29,9 @@ std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
       code == OpCode::script_done || code == OpCode::has_turn || is_about_past(code)) {
     return std::nullopt;
   }
+  if (code == OpCode::set_gate || code == OpCode::pieces_of) {
+    return std::nullopt;  // what is staged is marked when it is done
+  }
   if (state_.claims.seal().has_value() && state_.claims.seal()->id != reading.id) {
     return base::ByteView();
   }
@@ -111,7 +114,7 @@ base::Status Steps::execute_plain(Command command, model::LogIndex version, Writ
     return {};
   }
   if (!operations_.holds_all(command)) {
-    out.failure(Failure::wrong_shard);
+    out.failure(state_.extent.refusal_of(command));
     return {};
   }
   if (!command.empty() && command.front().code == OpCode::follows) {

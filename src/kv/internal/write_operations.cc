@@ -241,6 +241,7 @@ base::Status Operations::get_expire(const Operation& operation, Writer& out) {
 void Operations::flush_keyspace(const Operation& operation, Writer& out) {
   if (state_.extent.bounds().has_value()) {
     state_.remove_all_keys();
+    state_.gates.note_emptied(operation.keyspace);
   } else {
     state_.keep_keyspaces();
     state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.batch);

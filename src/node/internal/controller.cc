@@ -3,6 +3,7 @@
 #include "node/cluster.h"
 #include "node/internal/admin.h"
 #include "node/internal/keyspace_definition.h"
+#include "node/internal/mover.h"
 #include "node/internal/reported_bounds.h"
 
 #include <fmt/format.h>
@@ -119,6 +120,7 @@ void Controller::work(const ReadDirectory& now) {
     limits.transfers = 0;
   }
   parts_.merger.mark(picture);
+  spare_moving(picture);
   const placement::Plan plan = placement::plan(picture, limits);
   balancing_ = plan.balancing;
   carry_out(now, plan.steps);

@@ -12,11 +12,18 @@ namespace ostraka::node {
 namespace {
 
 constexpr base::Duration kLook = base::Duration::milliseconds(50);
+// While a database moves: its clients wait for what the directory says next.
+constexpr base::Duration kMovesLook = base::Duration::milliseconds(4);
 constexpr model::ClusterVersion kNeeded{2};
 // A new cluster has it by then.
 constexpr base::Duration kEarlyLimit = base::Duration::seconds(3);
 constexpr base::Duration kAnnounceAgain = base::Duration::seconds(5);
 constexpr base::Duration kReadAgain = base::Duration::milliseconds(500);
+
+bool is_any_moving(const model::Directory& directory) {
+  return std::ranges::any_of(directory.keyspaces,
+                             [](const auto& keyspace) { return !keyspace.progress.empty(); });
+}
 
 }  // namespace
 
@@ -85,6 +92,9 @@ Distribution::Distribution(const Parts& parts)
                  .orders = orders_,
                  .controller = controller_,
                  .recovery = recovery_}),
+      mover_({.executor = parts.executor, .router = router_, .directory = directory_, .log = log_}),
+      cut_counts_(parts.executor, router_),
+      moves_timer_(parts.executor.make_timer([this] { look_at_moves(); })),
       timer_(parts.executor.make_timer([this] { look(); })) {}
 
 Distribution::~Distribution() { alive_.reset(); }
@@ -175,6 +185,9 @@ void Distribution::hand_over() {
 
 void Distribution::stop() {
   timer_->disarm();
+  moves_timer_->disarm();
+  mover_.stop();
+  is_stopped_ = true;
   for (Early& early : std::exchange(early_, {})) {
     early.on_reply(base::fail(base::ErrorCode::shutting_down));
   }
@@ -215,6 +228,20 @@ void Distribution::look() {
                       (followed_ == 0 && !parts_.store.stored_pieces().empty());
   if (is_due && !reading_ && parts_.executor.now() >= read_again_at_) {
     follow();
+  }
+}
+
+void Distribution::look_at_moves() {
+  if (is_stopped_) {
+    return;
+  }
+  replica::Replica* home = parts_.store.find(model::kHomeShard);
+  if (home != nullptr && local_directory_version(*home) != routed_) {
+    route();
+  }
+  mover_.look(home != nullptr && home->leads());
+  if (is_any_moving(router_.map().directory())) {
+    moves_timer_->arm(parts_.executor.now() + kMovesLook);
   }
 }
 
@@ -287,6 +314,13 @@ void Distribution::route() {
     }
   }
   router_.set_map(std::make_shared<const router::ShardMap>(std::move(directory)));
+  if (is_any_moving(read->directory)) {
+    moves_timer_->arm(parts_.executor.now() + kMovesLook);
+    cut_counts_.refresh();
+  }
+  if (on_routed) {
+    on_routed();
+  }
 }
 
 void Distribution::follow() {

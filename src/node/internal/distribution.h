@@ -8,10 +8,12 @@
 #include "node/internal/controller.h"
 #include "node/internal/copy_answers.h"
 #include "node/internal/copy_keeper.h"
+#include "node/internal/cut_counts.h"
 #include "node/internal/directory_access.h"
 #include "node/internal/frozen_shards.h"
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/merger.h"
+#include "node/internal/mover.h"
 #include "node/internal/piece_versions.h"
 #include "node/internal/repeat_guard.h"
 #include "node/internal/replica_shard.h"
@@ -20,6 +22,7 @@
 #include "router/cluster_router.h"
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -56,6 +59,9 @@ class Distribution {
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
   [[nodiscard]] ShardReports& reports() { return reports_; }
+  [[nodiscard]] CutCounts& cut_counts() { return cut_counts_; }
+  // Told whenever the router has got another map.
+  std::function<void()> on_routed;
   // By what this node hears, whether it controls or not.
   [[nodiscard]] placement::Overview overview() const;
   // Opens what the disk has. Blocks (start-up); the home shard is open.
@@ -81,6 +87,7 @@ class Distribution {
 
  private:
   void look();
+  void look_at_moves();
   void route();
   void on_leader(model::ShardId shard);
   void announce_self(const model::Directory& directory);
@@ -105,11 +112,15 @@ class Distribution {
   Controller controller_;
   FrozenShards frozen_;
   KeyspaceRequests requests_;
+  Mover mover_;
+  CutCounts cut_counts_;
+  std::unique_ptr<port::Timer> moves_timer_;
   std::unique_ptr<port::Timer> timer_;
   std::uint64_t routed_ = 0;           // version of the directory that the router has
   std::set<model::ShardId> expected_;  // by it, from splits
   std::uint64_t followed_ = 0;         // and that the copies here are of
   bool reading_ = false;
+  bool is_stopped_ = false;
   std::map<std::string, std::string> cluster_addresses_;
   Admin* admin_ = nullptr;
   // Asked in the first moments of a cluster, before its version is raised.

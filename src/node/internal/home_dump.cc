@@ -1,11 +1,25 @@
 #include "node/internal/home_dump.h"
 
 #include "codec/operation.h"
+#include "codec/result_value.h"
 #include "kv/dump.h"
 #include "replica/replica.h"
 
 namespace ostraka::node {
 namespace {
+
+// By the gates of the very state that is dumped: the router's map may be older.
+base::Status check_all_at_home(replica::Replica& home) {
+  codec::CommandBuilder command;
+  for (std::uint32_t database = 0; database < gateway::resp::kDatabases; ++database) {
+    command.add({.code = codec::OpCode::exists, .keyspace = gateway::resp::keyspace_of(database)});
+  }
+  std::string results;
+  OSTRAKA_TRY(home.state_machine().read(command.take(), results));
+  return codec::is_sole_failure(results, codec::Failure::gate_closed)
+             ? base::fail(base::ErrorCode::database_moves)
+             : base::Status();
+}
 
 // A read that may not be stale at all shows that the copy has caught up.
 class HomeDump final : public gateway::resp::DumpRequest, private replica::Read {
@@ -33,6 +47,7 @@ class HomeDump final : public gateway::resp::DumpRequest, private replica::Read 
       home->read(*this);
     }
     OSTRAKA_TRY(needed_);
+    OSTRAKA_TRY(check_all_at_home(*home));
     home->write_out();
     OSTRAKA_ASSIGN(auto dump, kv::Dump::take(kShard, *node_.parts.engine));
     if (dump->index() < *needed_) {

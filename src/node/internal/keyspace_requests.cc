@@ -22,7 +22,10 @@ constexpr base::Duration kLeadersLimit = base::Duration::seconds(5);
 
 const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
                                            std::string_view name) {
-  const auto at = std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name);
+  const std::optional<std::uint32_t> number = first_database_named(directory, std::string(name));
+  const auto at = std::ranges::find_if(directory.keyspaces, [&](const model::KeyspaceRecord& each) {
+    return number.has_value() ? each.database == *number : each.name == name;
+  });
   return at == directory.keyspaces.end() ? nullptr : &*at;
 }
 
@@ -207,6 +210,14 @@ void KeyspaceRequests::await_leaders() {
 
 void KeyspaceRequests::drop(const std::string& body, ReadDirectory now, OnReply on_reply) {
   const std::string name = name_in(body);
+  if (const auto number = first_database_named(now.directory, name); number.has_value()) {
+    on_reply(
+        base::fail(base::ErrorCode::invalid_argument,
+                   fmt::format("database {0} is always there: FLUSHDB empties it, and 'ostraka "
+                               "keyspace alter {0} --partition whole' ends its shards",
+                               *number)));
+    return;
+  }
   const model::KeyspaceRecord* keyspace = find_keyspace(now.directory, name);
   if (keyspace == nullptr) {
     on_reply(no_such("keyspace", name));
@@ -233,7 +244,9 @@ void KeyspaceRequests::show(const std::string& body, ReadDirectory now, OnReply 
   const std::string name = name_in(body);
   const model::KeyspaceRecord* keyspace = find_keyspace(now.directory, name);
   if (keyspace == nullptr) {
-    on_reply(no_such("keyspace", name));
+    const std::optional<std::uint32_t> number = first_database_named(now.directory, name);
+    on_reply(number.has_value() ? base::Result<std::string>(to_text(view_of_whole(*number)))
+                                : no_such("keyspace", name));
     return;
   }
   on_reply(to_text(view_of(*keyspace, now.directory, parts_.reports.heard(),
@@ -244,12 +257,24 @@ void KeyspaceRequests::show(const std::string& body, ReadDirectory now, OnReply 
 // The answer is the keyspace as it is now, and what of it cannot be had with the nodes there are.
 void KeyspaceRequests::alter(const std::string& body, ReadDirectory now, OnReply on_reply) {
   const std::string name = name_in(body);
-  const auto keyspace =
-      std::ranges::find(now.directory.keyspaces, name, &model::KeyspaceRecord::name);
-  if (name.empty() || keyspace == now.directory.keyspaces.end()) {
-    on_reply(no_such("keyspace", name));
+  const std::optional<std::uint32_t> number = first_database_named(now.directory, name);
+  if (number.has_value() &&
+      Json::parse(body, nullptr, /*allow_exceptions=*/false).contains("partition")) {
+    place(body, *number, std::move(now), std::move(on_reply));
     return;
   }
+  const model::KeyspaceRecord* const found = find_keyspace(now.directory, name);
+  if (found == nullptr) {
+    on_reply(number.has_value()
+                 ? base::fail(base::ErrorCode::invalid_argument,
+                              fmt::format("database {} is whole, and lies on every node: cut it "
+                                          "with 'partition' range or slots",
+                                          *number))
+                 : no_such("keyspace", name));
+    return;
+  }
+  const auto keyspace =
+      std::ranges::find(now.directory.keyspaces, found->id, &model::KeyspaceRecord::id);
   base::Result<model::KeyspaceRecord> altered = alter_keyspace(body, *keyspace);
   if (!altered.has_value()) {
     on_reply(std::unexpected(std::move(altered).error()));
@@ -338,6 +363,10 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, ReadDirectory
     row["shards"] = shards;
     row["led"] = led;
     row["operations"] = operations;
+    if (row.contains("move")) {
+      row["moving"] =
+          fmt::format("to {}: {}", row["move"].value("to", ""), row["move"].value("step", ""));
+    }
     list.push_back(std::move(row));
   }
   on_reply(to_text(Json{{"keyspaces", std::move(list)}}));

@@ -16,10 +16,15 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 namespace ostraka::node {
+
+// Which of databases 0 to 15 is meant: by the name of its keyspace, or by its number.
+[[nodiscard]] std::optional<std::uint32_t> first_database_named(const model::Directory& directory,
+                                                                const std::string& name);
 
 class KeyspaceRequests {
  public:
@@ -63,6 +68,15 @@ class KeyspaceRequests {
   void drop(const std::string& body, ReadDirectory now, OnReply on_reply);
   void show(const std::string& body, ReadDirectory now, OnReply on_reply);
   void alter(const std::string& body, ReadDirectory now, OnReply on_reply);
+  // Of databases 0 to 15 (database_requests.cc). The results are the answer.
+  void place(const std::string& body, std::uint32_t database, ReadDirectory now, OnReply on_reply);
+  [[nodiscard]] base::Result<std::string> order_place(const std::string& body,
+                                                      std::uint32_t database,
+                                                      model::Directory& directory,
+                                                      DirectoryChange& change) const;
+  [[nodiscard]] base::Result<std::string> order_cut(const std::string& body, std::uint32_t database,
+                                                    model::Directory& directory,
+                                                    DirectoryChange& change) const;
   void split(const std::string& body, ReadDirectory now, OnReply on_reply);
   void merge(const std::string& body, ReadDirectory now, OnReply on_reply);
   void move(const std::string& body, ReadDirectory now, OnReply on_reply);

@@ -1,7 +1,9 @@
 #include "node/internal/keyspace_view.h"
 
+#include "codec/gate.h"
 #include "codec/position.h"
 #include "node/internal/keyspace_definition.h"
+#include "node/internal/mover_run.h"
 #include "placement/overview.h"
 
 #include <fmt/format.h>
@@ -24,6 +26,20 @@ std::string joined(const std::vector<std::string>& names) {
     text += (i == 0 ? "" : i + 1 == names.size() ? " and " : ", ") + names[i];
   }
   return text;
+}
+
+Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MoveProgress& progress) {
+  const char* step = progress.pass == 0 ? "copying" : "catching up";
+  if (progress.is_taken_back || keyspace.phase == model::CutPhase::serving) {
+    step = "clearing up";
+  } else if (is_switching(keyspace.phase)) {
+    step = "switching";
+  }
+  const bool ends_whole = goes_home(keyspace.phase) != progress.is_taken_back;
+  return {{"to", text_of(ends_whole ? model::Partition::whole : keyspace.partition)},
+          {"step", step},
+          {"keys", progress.keys},
+          {"bytes", progress.bytes}};
 }
 
 }  // namespace
@@ -67,16 +83,24 @@ std::string range_text(const model::ShardBounds& bounds) {
   return fmt::format("slots {}-{}", slot(bounds.lower, 0), slot(bounds.upper, codec::kSlots) - 1);
 }
 
+Json view_of_whole(std::uint32_t database) {
+  return {{"name", std::to_string(database)}, {"database", database}, {"partition", "whole"}};
+}
+
 Json definition_of(const model::KeyspaceRecord& keyspace) {
-  return {{"name", keyspace.name},
-          {"database", keyspace.database},
-          {"partition", text_of(keyspace.partition)},
-          {"replicas", keyspace.replicas},
-          {"spread", keyspace.spread},
-          {"prefer_leader", keyspace.prefer_leader},
-          {"split_bytes", keyspace.split_bytes},
-          {"split_ops", keyspace.split_ops},
-          {"reads", text_of(keyspace.reads)}};
+  Json definition{{"name", keyspace.name},
+                  {"database", keyspace.database},
+                  {"partition", text_of(keyspace.partition)},
+                  {"replicas", keyspace.replicas},
+                  {"spread", keyspace.spread},
+                  {"prefer_leader", keyspace.prefer_leader},
+                  {"split_bytes", keyspace.split_bytes},
+                  {"split_ops", keyspace.split_ops},
+                  {"reads", text_of(keyspace.reads)}};
+  if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
+    definition["move"] = view_of_move(keyspace, *progress);
+  }
+  return definition;
 }
 
 std::vector<std::string> troubles_of(const placement::ShardPicture& shard,

@@ -24,7 +24,9 @@ using NameOfNode = std::function<std::string(model::NodeId)>;
 [[nodiscard]] std::string printable(base::ByteView key);
 // "slots 0-5460", or "[first key, orders:m)".
 [[nodiscard]] std::string range_text(const model::ShardBounds& bounds);
-// As it was defined.
+// Of one of databases 0 to 15 that has no keyspace of its own.
+[[nodiscard]] nlohmann::ordered_json view_of_whole(std::uint32_t database);
+// As it was defined, and how far it is if it moves.
 [[nodiscard]] nlohmann::ordered_json definition_of(const model::KeyspaceRecord& keyspace);
 
 // Why the shard is not as it shall be: "no leader: n2 and n3 do not answer"; empty when it is.

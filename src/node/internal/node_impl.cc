@@ -500,6 +500,11 @@ base::Status Node::Impl::open_front_ends() {
     forming_.begin();
   }
   serving_.begin();
+  parts.distribution->on_routed = [&parts] {
+    if (parts.redis != nullptr) {
+      parts.redis->look_at_databases();
+    }
+  };
   parts.distribution->begin(*parts.admin);
   const model::Configuration* configuration = parts.admin->configuration();
   if (configuration != nullptr && configuration->voters.size() == 1 && !configuration->is_joint() &&

@@ -109,6 +109,7 @@ std::vector<gateway::resp::DatabaseFacts> Reporting::databases() {
     out.push_back(
         {.keys = count.keys, .expiring = count.expiring, .mean_ttl_ms = count.mean_remaining_ms()});
   }
+  node_.parts.distribution->cut_counts().fill_in(out);
   return out;
 }
 

@@ -4,6 +4,7 @@
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/keyspace_view.h"
+#include "node/internal/mover.h"
 
 #include <fmt/format.h>
 
@@ -109,6 +110,11 @@ void KeyspaceRequests::split(const std::string& body, ReadDirectory now, OnReply
     on_reply(std::unexpected(std::move(whole).error()));
     return;
   }
+  if (base::Status still = check_gates(now.directory, parent->id, /*merges=*/false);
+      !still.has_value()) {
+    on_reply(std::unexpected(std::move(still).error()));
+    return;
+  }
   const bool is_being_split =
       std::ranges::any_of(now.directory.shards, [&parent](const model::ShardRecord& shard) {
         return shard.expected && parent->bounds.keyspace == shard.bounds.keyspace &&
@@ -161,6 +167,11 @@ void KeyspaceRequests::merge(const std::string& body, ReadDirectory now, OnReply
       can.has_value() ? parts_.merger.neighbour(body, now.directory) : std::unexpected(can.error());
   if (!right.has_value()) {
     on_reply(std::unexpected(right.error()));
+    return;
+  }
+  if (base::Status still = check_gates(now.directory, *right, /*merges=*/true);
+      !still.has_value()) {
+    on_reply(std::unexpected(std::move(still).error()));
     return;
   }
   for (const model::ShardId shard :

@@ -186,6 +186,11 @@ base::Status ScriptRound::run_script() {
   const bool has_ended = run_->advance();
   if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
     turn_away_script();
+  } else if (!view_->barred().empty()) {
+    put(view_->barred());  // in the log the gate answers it as the whole script
+    run_.reset();
+    view_.reset();
+    over_ = true;
   } else if (has_ended) {
     return finish_script();
   } else if (is_late()) {

@@ -63,6 +63,9 @@ base::Status ScriptView::execute(base::ByteView command, std::string& results) {
     status = base::fail(base::ErrorCode::conflict);
   } else if (codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
     status = base::fail(base::ErrorCode::conflict);
+  } else if (codec::is_sole_failure(answer, codec::Failure::gate_closed)) {
+    barred_ = command;
+    status = base::fail(base::ErrorCode::database_moves);
   }
   if (status.has_value() && kind.writes && !is_refused(answer)) {
     codec::append_item(effects_, command);

@@ -31,12 +31,15 @@ class ScriptView final : public port::ScriptState {
   [[nodiscard]] const std::optional<base::Error>& error() const { return error_; }
   // With the error `conflict`: the key that a transaction has; none: it needs other shards.
   [[nodiscard]] const std::optional<std::string>& claimed() const { return claimed_; }
+  // With the error `database_moves`: the command that a gate has turned away.
+  [[nodiscard]] const std::string& barred() const { return barred_; }
 
  private:
   kv::Trial& trial_;
   base::WallTime log_time_;
   std::size_t bytes_max_;
   std::optional<std::string> claimed_;
+  std::string barred_;
   std::string effects_;
   std::optional<base::Error> error_;
 };

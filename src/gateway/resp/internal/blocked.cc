@@ -201,7 +201,15 @@ void BlockedCommand::on_vain_turn() {
   go_on();
 }
 
+bool BlockedCommand::is_left_behind() const {
+  return client_state_ != nullptr && wish.keyspace != client_state_->database.keyspace;
+}
+
 void BlockedCommand::go_on() {
+  if (is_left_behind()) {
+    all_.server_.router.leave(*this);
+    wish.keyspace = client_state_->database.keyspace;
+  }
   if (over_.has_value()) {
     end();
   } else if (reads_streams(id_) && !has_looked_) {
@@ -212,8 +220,9 @@ void BlockedCommand::go_on() {
 }
 
 void BlockedCommand::on_refused(const base::Error& error) {
+  const base::ErrorCode code = explain_by_move(all_.server_, command.view(), error).code;
   const bool again =
-      base::certainty_of(error.code) == base::Certainty::definite && base::is_retryable(error.code);
+      base::certainty_of(code) == base::Certainty::definite && base::is_retryable(code);
   if (again && (state_ == State::returning || client_ != nullptr)) {
     returns_ = state_ == State::returning;
     if (over_.has_value() && !returns_) {
@@ -296,6 +305,9 @@ void BlockedCommand::on_time() {
     retry_at_ = base::Instant::never();
     if (returns_) {
       state_ = State::returning;
+      if (auto relocated = relocate(all_.server_, command.view()); relocated.has_value()) {
+        command = base::Buffer::take(*std::move(relocated));
+      }
       all_.session_->submit(*this);
       return;
     }
@@ -335,6 +347,15 @@ BlockedCommand& BlockedCommands::begin(BlockedClient& client, const ClientState&
   begun.number_ = ++last_number_;
   all_.emplace(begun.number_, std::move(blocked));
   return begun;
+}
+
+// Those that are being served notice it when they go on.
+void BlockedCommands::follow_databases() {
+  for (const auto& [number, command] : all_) {
+    if (command->state_ == BlockedCommand::State::waiting && command->is_left_behind()) {
+      command->go_on();
+    }
+  }
 }
 
 bool BlockedCommands::unblock(std::uint64_t client, Unblock how) {

@@ -91,6 +91,8 @@ class BlockedCommand final : public router::Waiter, public router::Call {
   void wait();
   void on_vain_turn();
   void go_on();
+  // Its database has got another place.
+  [[nodiscard]] bool is_left_behind() const;
   void look();
   void on_looked(base::ByteView results);
   void take(Arguments words);
@@ -140,6 +142,8 @@ class BlockedCommands {
                                       const BlockingWords& command);
   // False: this client is not blocked.
   bool unblock(std::uint64_t client, Unblock how);
+  // Who waits in a database that has moved goes on waiting in its new place.
+  void follow_databases();
   [[nodiscard]] bool empty() const { return all_.empty(); }
 
  private:

@@ -107,9 +107,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
       refuse_protocol_error();
       break;
     }
-    if (server_.pause.is_on() && is_held(parser_.arguments())) {
-      has_memory = reserve_request(bytes.size() - used);
-      wait_for_pause();
+    if (server_.pause.is_asked() && puts_off(parser_.arguments(), bytes.size() - used)) {
       break;
     }
     request_ = base::ByteView(bytes.data() + used, parser_.consumed());
@@ -238,6 +236,9 @@ void Connection::check_time(base::Instant now) {
   const ConnectionLimits& limits = options.connection;
   if (client_.open != nullptr) {
     client_.open->fail_if_overdue(now);
+  }
+  if (!server_.pause.is_on()) {
+    end_pause();  // the switch of a database is not awaited for ever
   }
   read_on_if_possible();  // a queue that was never above the stream's own mark tells nobody
   // A client may write for long before it reads.
@@ -439,6 +440,8 @@ void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& res
   }
   if (results.has_value()) {
     largest_reply_ = std::max(results->size(), largest_reply_ - largest_reply_ / 8);
+  } else if (strand(slot, results.error())) {
+    return;
   }
   if (pipeline_.is_first(slot) && !slot.is_silent) {
     render(slot, results, out_);
@@ -486,8 +489,8 @@ void Connection::render(Slot& slot, const base::Result<base::ByteView>& results,
   const std::size_t start = out.size();
   codec::RespWriter reply(out, slot.protocol);
   if (!results.has_value()) {
-    reply.error(
-        error_reply(results.error(), slot.read_only ? Effect::read_only : Effect::may_write));
+    reply.error(error_reply(explain_by_move(server_, slot.command.view(), results.error()),
+                            slot.read_only ? Effect::read_only : Effect::may_write));
   } else if (results->size() > server_.options.connection.output_bytes_max) {
     reply.error("ERR the reply is larger than a client may be sent");
   } else {
@@ -571,7 +574,7 @@ void Connection::resume_job() {
     JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
     run_job(running_.job->resume(context, *results));
   } else {
-    abandon_job(results.error());
+    strand_job(running_.call->command.view(), results.error());
   }
   flush();
   close_if_asked();
@@ -579,6 +582,7 @@ void Connection::resume_job() {
 }
 
 void Connection::abandon_job(const base::Error& error) {
+  running_.slot->is_stranded = false;
   codec::RespWriter reply(running_.slot->reply, running_.slot->protocol);
   JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
   running_.job->abandoned(context);

@@ -66,6 +66,8 @@ class Connection final : public port::StreamHandler,
   void kill();
   // Commands are begun again.
   void end_pause();
+  // One of databases 0 to 15 has another place, or is about to get one.
+  void on_databases_changed();
 
   [[nodiscard]] const ClientState& client() const { return client_; }
   void refresh_client() { client_.output_pending = stream_->pending_bytes(); }
@@ -118,6 +120,19 @@ class Connection final : public port::StreamHandler,
   // Whether the request has to wait for the end of a pause (pausing.cc).
   [[nodiscard]] bool is_held(Arguments words) const;
   void wait_for_pause();
+
+  // A database that moves (moving.cc).
+  [[nodiscard]] bool puts_off(Arguments words, std::size_t held);
+  [[nodiscard]] bool waits_for_switch(Arguments words) const;
+  // False: the error is its answer.
+  [[nodiscard]] bool strand(Slot& slot, const base::Error& error);
+  // The same of the call of the job, which is abandoned otherwise.
+  void strand_job(base::ByteView command, const base::Error& error);
+  [[nodiscard]] bool strand(Slot& slot, base::ByteView command, base::Instant deadline);
+  void begin_job_again();
+  // Ends the transaction if it watches a key in a former place.
+  [[nodiscard]] bool aborts_for_move();
+  void send_stranded();
 
   // Dispatch (dispatch.cc).
   void dispatch(Arguments words);
@@ -222,6 +237,9 @@ class Connection final : public port::StreamHandler,
   RunningJob running_;
   BlockedCommand* blocked_ = nullptr;  // nothing behind it is parsed
   Slot* blocked_slot_ = nullptr;
+  std::uint64_t moves_seen_ = 0;  // DatabaseMoves::count() when its last command began
+  std::uint32_t stranded_ = 0;    // slots
+  std::unique_ptr<port::Timer> stranded_timer_;
   std::unique_ptr<router::Session> session_;  // last: its destructor completes calls
 };
 

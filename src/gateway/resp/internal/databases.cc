@@ -42,11 +42,22 @@ void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter
 
 ChosenDatabase current_database(const ServerContext& server, const ChosenDatabase& chosen) {
   if (server.options.cluster == nullptr) {
-    return chosen;
+    const auto now =
+        chosen.number < kDatabases ? server.router.database(chosen.number) : std::nullopt;
+    return now ? ChosenDatabase{.number = chosen.number,
+                                .keyspace = now->keyspace,
+                                .partition = now->partition}
+               : chosen;
   }
   return {.number = 0,
           .keyspace = server.options.cluster->keyspace().value_or(model::KeyspaceId()),
           .partition = model::Partition::slots};
+}
+
+void listen_to_cut_databases(ServerContext& server) {
+  if (server.moves.is_any_cut()) {
+    static_cast<void>(server.tracking.may_keep_of_shards());
+  }
 }
 
 std::string missing_database(const ServerContext& server, const ChosenDatabase& database) {

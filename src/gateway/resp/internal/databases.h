@@ -16,9 +16,14 @@ namespace ostraka::gateway::resp {
 using DatabaseChoice = std::expected<ChosenDatabase, std::string_view>;
 [[nodiscard]] DatabaseChoice choose_database(const ServerContext& server, base::ByteView word);
 
-// Database 0 of an address that speaks Redis Cluster, as it is now; else what was chosen.
+// Databases 0 to 15, and that of an address that speaks Redis Cluster, as they are now; else what
+// was chosen.
 [[nodiscard]] ChosenDatabase current_database(const ServerContext& server,
                                               const ChosenDatabase& chosen);
+
+// For a client that is told of keys which it has not read: those of databases 0 to 15 are among
+// them, wherever they lie.
+void listen_to_cut_databases(ServerContext& server);
 
 // SELECT's reply and effect.
 void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter& reply);

@@ -149,7 +149,9 @@ bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
     return plan.fail(first ? second.error() : first.error());
   }
   if (first->is_cut() || second->is_cut()) {
-    return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
+    return plan.fail(std::max(first->number, second->number) < kDatabases
+                         ? "ERR SWAPDB does not work with a database that is cut into shards"
+                         : "ERR SWAPDB works among databases 0 to 15 only");
   }
   plan.add(
       {.code = OpCode::swap_keyspaces, .keyspace = first->keyspace, .keyspace2 = second->keyspace});
@@ -287,10 +289,11 @@ bool encode_flush(const EncodeContext& context, Arguments words, Plan& plan) {
     plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
   } else {
     for (std::uint32_t database = 0; database < kDatabases; ++database) {
-      plan.add({.code = OpCode::flush_keyspace, .keyspace = keyspace_of(database)});
+      plan.add({.code = OpCode::flush_keyspace,
+                .keyspace = current_database(context.server, {.number = database}).keyspace});
     }
     // Other keyspaces may be other people's; who has chosen this one expects it to be empty.
-    if (context.partition != model::Partition::whole && spans_shards(context.server)) {
+    if (context.database_number >= kDatabases && spans_shards(context.server)) {
       plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
     }
   }

@@ -43,6 +43,9 @@ class Job {
   [[nodiscard]] virtual JobNext resume(JobContext& context, base::ByteView results) = 0;
   // The call ended with an error, which the connection answers.
   virtual void abandoned(JobContext& context) { static_cast<void>(context); }
+  // Of EXEC, whose last call has done nothing: gives the client its transaction back, for the job
+  // that it returns. Null: the words of the command are all that it needs to begin again.
+  [[nodiscard]] virtual std::unique_ptr<Job> give_back(ClientState& /*client*/) { return nullptr; }
   // Results that are kept for the reply.
   [[nodiscard]] virtual std::size_t held_bytes() const { return 0; }
   // Reads of this job must be linearizable whatever READONLY said.

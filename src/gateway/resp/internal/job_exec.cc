@@ -54,6 +54,15 @@ class ComputedExecJob final : public Job {
 
   void abandoned(JobContext& context) override { context.client.database = database_; }
 
+  std::unique_ptr<Job> give_back(ClientState& client) override {
+    if (at_leader_ != nullptr) {
+      return at_leader_->give_back(client);
+    }
+    client.transaction.queue = std::move(queue_);
+    client.watched = std::move(watched_);
+    return make_computed_exec_job();
+  }
+
   JobNext resume(JobContext& context, base::ByteView results) override {
     if (at_leader_ != nullptr) {
       return at_leader_->resume(context, results);

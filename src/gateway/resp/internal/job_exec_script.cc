@@ -55,6 +55,11 @@ class ScriptedExecJob final : public Job {
   }
 
   void abandoned(JobContext& context) override { context.client.database = database_; }
+  std::unique_ptr<Job> give_back(ClientState& client) override {
+    client.transaction.queue = std::move(queue_);
+    client.watched = std::move(watched_);
+    return make_scripted_exec_job();
+  }
   bool needs_latest() const override { return true; }
 
  private:

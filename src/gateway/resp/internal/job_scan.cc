@@ -56,7 +56,7 @@ class ScanJob final : public Job {
   JobNext start(JobContext& context, Arguments words) override {
     database_ = context.client.database;
     const auto number = codec::parse_resp_unsigned(words[1]);
-    const auto cursor = number ? decode_cursor(*number) : std::nullopt;
+    const auto cursor = number ? decode_cursor(in_own_order(context, *number)) : std::nullopt;
     if (!cursor) {
       return fail(context, "ERR invalid cursor");
     }
@@ -102,6 +102,13 @@ class ScanJob final : public Job {
   static JobNext fail(JobContext& context, std::string_view error) {
     context.reply.error(error);
     return JobNext::done;
+  }
+
+  // One of databases 0 to 15 may have had its keys in another order when the cursor was given.
+  [[nodiscard]] std::uint64_t in_own_order(const JobContext& context, std::uint64_t cursor) const {
+    const bool differs = database_.partition == model::Partition::slots &&
+                         database_.number < kDatabases && context.server.options.cluster == nullptr;
+    return differs ? disguise_cursor(cursor) : cursor;
   }
 
   // False: answered.
@@ -294,7 +301,7 @@ class ScanJob final : public Job {
 
   JobNext finish(JobContext& context, std::uint64_t cursor) {
     context.reply.array(2);
-    context.reply.bulk(std::to_string(cursor));
+    context.reply.bulk(std::to_string(in_own_order(context, cursor)));
     context.reply.array(found_);
     context.reply.out().append(listed_);
     return JobNext::done;

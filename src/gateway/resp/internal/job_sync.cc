@@ -30,6 +30,10 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
   if (!client.user->has_all_keys && !client.sync.without_keys) {
     return "NOPERM a dump has all keys, and this user has no permissions to access all of them";
   }
+  if (server.moves.is_any_cut()) {
+    return "ERR one of databases 0 to 15 is cut into shards, and no node has all keys: use "
+           "`ostraka export` or `ostraka backup`";
+  }
   if (server.options.cluster != nullptr || client.database.is_cut()) {
     return "ERR a dump has databases 0 to 15 only: read a keyspace in shards with SCAN and DUMP";
   }

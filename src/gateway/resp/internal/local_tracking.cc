@@ -1,5 +1,6 @@
 // CLIENT TRACKING, CACHING, TRACKINGINFO, GETREDIR.
 #include "codec/resp_number.h"
+#include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/local.h"
 #include "gateway/resp/tracking.h"
@@ -137,6 +138,7 @@ void begin_tracking(LocalContext& context, Wanted& wanted) {
   for (const base::ByteView prefix : wanted.prefixes) {
     wanted.client.prefixes.emplace(prefix);
     tracking.add_prefix(wanted.client.number, prefix);
+    listen_to_cut_databases(context.server);
   }
   tracking.add(wanted.client.number, *context.client.holder, wanted.client.spares_own);
   present = std::make_unique<TrackedClient>(std::move(wanted.client));

@@ -33,6 +33,13 @@ void OpenTransaction::submit(router::Call& call) {
 void OpenTransaction::complete(const base::Result<base::ByteView>& results) {
   router::Call& call = *std::exchange(call_, nullptr);
   command = {};
+  if (has_seen_move_ && !results.has_value() &&
+      results.error().code == base::ErrorCode::not_found) {
+    const base::Error moved{base::ErrorCode::database_moves, {}};
+    fail(error_reply(moved, Effect::read_only));
+    call.complete(std::unexpected(moved));
+    return;
+  }
   if (!results.has_value()) {
     fail(error_reply(results.error(), Effect::read_only));
   } else if (codec::is_only(call.command.view(), codec::OpCode::run_script)) {

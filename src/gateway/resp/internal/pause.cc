@@ -9,6 +9,7 @@ void Pause::begin(PauseKind kind, base::Instant until) {
     return;
   }
   kind_ = std::max(kind_, kind);
+  is_asked_ = true;
   until_ = std::max(until_, until);
   if (timer_ == nullptr) {
     timer_ = executor_.make_timer([this] { end(); });
@@ -21,6 +22,7 @@ void Pause::end() {
     return;
   }
   kind_ = PauseKind::none;
+  is_asked_ = is_always_asked_;
   until_ = {};
   timer_->disarm();
   if (on_over) {

@@ -23,6 +23,10 @@ class Pause {
   ~Pause() = default;
 
   [[nodiscard]] bool is_on() const { return kind_ != PauseKind::none; }
+  // Whether connections have to ask at all: the one comparison that every command pays. From the
+  // first move of a database on they always do (database_moves.h).
+  [[nodiscard]] bool is_asked() const { return is_asked_; }
+  void ask_always() { is_asked_ = is_always_asked_ = true; }
   // Whether a command has to wait.
   [[nodiscard]] bool holds(bool writes) const {
     return kind_ == PauseKind::all || (kind_ == PauseKind::writes && writes);
@@ -37,6 +41,8 @@ class Pause {
  private:
   port::Executor& executor_;
   PauseKind kind_ = PauseKind::none;
+  bool is_asked_ = false;
+  bool is_always_asked_ = false;
   base::Instant until_;
   std::unique_ptr<port::Timer> timer_;  // made by the first pause
 };

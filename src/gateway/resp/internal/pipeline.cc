@@ -43,6 +43,7 @@ Pipeline::~Pipeline() {
     Slot* const slot = head_;
     head_ = slot->next;
     slot->reads.reset();
+    slot->is_stranded = false;
     pool_.give_back(*slot);
   }
 }

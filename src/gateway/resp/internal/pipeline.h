@@ -60,7 +60,8 @@ class Slot final : public router::Call {
   Render render = Render::value;
   std::uint32_t operations = 0;
   bool done = false;
-  bool is_silent = false;  // the reply is dropped (CLIENT REPLY)
+  bool is_silent = false;    // the reply is dropped (CLIENT REPLY)
+  bool is_stranded = false;  // not done since its database moves, and to be sent again
   base::Instant started;
   std::string reply;
   KeptRequest request;                            // of a command that is not answered at once

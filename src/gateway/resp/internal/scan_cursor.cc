@@ -90,6 +90,12 @@ std::optional<DecodedCursor> decode_cursor(std::uint64_t cursor) {
   return decoded;
 }
 
+// The highest bit of an anchor's number; one above those of a direct cursor's length.
+std::uint64_t disguise_cursor(std::uint64_t cursor) {
+  constexpr std::uint64_t kDisguise = std::uint64_t{1} << 59U;
+  return cursor == 0 || cursor == kDisguise ? cursor : cursor ^ kDisguise;
+}
+
 base::ByteView anchor_of(base::ByteView separator) {
   OSTRAKA_ASSERT(separator.size() > kDirectBytesMax, "a long separator");
   return separator.substr(0, separator.size() - kFreshTailBytes);

@@ -36,6 +36,10 @@ struct DecodedCursor {
 // Nothing for numbers that no node hands out.
 [[nodiscard]] std::optional<DecodedCursor> decode_cursor(std::uint64_t cursor);
 
+// There and back. What has been through it once is no cursor, or names an anchor that nobody has
+// stored; 0 stays.
+[[nodiscard]] std::uint64_t disguise_cursor(std::uint64_t cursor);
+
 // The anchor that a long separator should get: its bytes but the last few.
 [[nodiscard]] base::ByteView anchor_of(base::ByteView separator);
 // The number an anchor is tried under first; `probe` counts collisions.

@@ -9,6 +9,7 @@
 #include "gateway/resp/cluster_view.h"
 #include "gateway/resp/internal/client_state.h"
 #include "gateway/resp/internal/cursor_cache.h"
+#include "gateway/resp/internal/database_moves.h"
 #include "gateway/resp/internal/denials.h"
 #include "gateway/resp/internal/latency_events.h"
 #include "gateway/resp/internal/monitors.h"
@@ -52,6 +53,7 @@ struct ServerContext {
   // Tells another connection that a copy is stale, or all of them; false: it has gone.
   std::function<bool(std::uint64_t, std::optional<base::ByteView>)> tell_stale = {};
   Pause pause{executor};
+  DatabaseMoves moves = {};
   Monitors monitors = {};
   SlowLog slow_log = {};
   LatencyEvents latency_events = {};

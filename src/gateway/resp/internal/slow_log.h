@@ -37,6 +37,8 @@ class KeptRequest {
     }
   }
   [[nodiscard]] bool empty() const { return text_.empty(); }
+  // Empty when it was too long for that.
+  [[nodiscard]] base::ByteView as_it_came() const { return is_whole_ ? text_ : base::ByteView(); }
   // As slow_log_words() gives them.
   [[nodiscard]] std::string words() const;
 

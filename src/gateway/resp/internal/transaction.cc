@@ -107,6 +107,12 @@ void Connection::exec(const CommandSpec& spec) {
     answer_error(spec, refusal);
     return;
   }
+  if (aborts_for_move()) {
+    std::string reply;
+    codec::RespWriter(reply, client_.protocol).null_array();
+    answer(spec, reply);
+    return;
+  }
   transaction.active = false;
   if (std::ranges::any_of(transaction.queue, runs_at_leader)) {
     execute_job(spec, make_scripted_exec_job(), {});

@@ -1,0 +1,185 @@
+// What a connection does while one of databases 0 to 15 gets another place: it follows the number,
+// holds new commands during the switch, and sends again those that came too late for the old place.
+#include "gateway/resp/internal/connection.h"
+#include "gateway/resp/internal/databases.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// Without news of the database: the copy that has answered may have been behind.
+constexpr base::Duration kStrandedLook = base::Duration::milliseconds(50);
+
+bool may_use_other_databases(CommandId id) {
+  return id == CommandId::exec || id == CommandId::flushall || id == CommandId::swapdb ||
+         id == CommandId::move || id == CommandId::copy || runs_script(id);
+}
+
+// Errs to the side of yes.
+bool was_done_by_shard(const Slot& slot) {
+  return slot.done && (!slot.command.empty() || slot.id == CommandId::exec ||
+                       handler_of(slot.id).job != nullptr);
+}
+
+}  // namespace
+
+// True: the request stays in the stream, and is presented again.
+bool Connection::puts_off(Arguments words, std::size_t held) {
+  // What went to the old place may have to go to the new one, and comes first there.
+  const bool follows =
+      (moves_seen_ != server_.moves.count() || stranded_ > 0) && !pipeline_.empty();
+  if (!follows) {
+    moves_seen_ = server_.moves.count();
+    client_.database = current_database(server_, client_.database);
+  }
+  if (!follows && !(server_.pause.is_on() && is_held(words)) && !waits_for_switch(words)) {
+    return false;
+  }
+  static_cast<void>(reserve_request(held));  // reading stops either way
+  if (follows) {
+    parser_.next();
+    stop_reading();
+  } else {
+    wait_for_pause();
+  }
+  return true;
+}
+
+bool Connection::waits_for_switch(Arguments words) const {
+  const base::Instant now = client_.last_active;  // when it was read
+  if (words.empty() || server_.draining || !server_.moves.holds_any(now)) {
+    return false;
+  }
+  const CommandSpec* const spec = find_called(words);
+  return spec != nullptr &&
+         (may_use_other_databases(spec->id) ||
+          (spec->scope != Scope::local && server_.moves.holds(client_.database.number, now)));
+}
+
+void Connection::on_databases_changed() {
+  if (running_.job == nullptr) {  // one that runs ends where it began
+    client_.database = current_database(server_, client_.database);
+  }
+  if (client_.open != nullptr) {
+    client_.open->note_move();
+  }
+  if (client_.tracking != nullptr && client_.tracking->broadcasts) {
+    listen_to_cut_databases(server_);
+  }
+  if (stranded_ > 0) {
+    stranded_timer_->arm(server_.executor.now());
+  }
+  end_pause();
+}
+
+bool Connection::strand(Slot& slot, const base::Error& error) {
+  const base::ByteView command = slot.command.view();
+  return !command.empty() &&
+         explain_by_move(server_, command, error).code == base::ErrorCode::database_moves &&
+         strand(slot, command, slot.deadline);
+}
+
+void Connection::strand_job(base::ByteView command, const base::Error& error) {
+  Slot& slot = *running_.slot;
+  const base::Error explained = explain_by_move(server_, command, error);
+  if (explained.code != base::ErrorCode::database_moves || slot.request.as_it_came().empty() ||
+      !strand(slot, command, running_.deadline)) {
+    abandon_job(explained);
+  }
+}
+
+// An open transaction has seen the old place: its client has to begin again.
+bool Connection::strand(Slot& slot, base::ByteView command, base::Instant deadline) {
+  const base::Instant now = server_.executor.now();
+  if (server_.options.cluster != nullptr || client_.open != nullptr || now >= deadline) {
+    return false;
+  }
+  if (stranded_timer_ == nullptr) {
+    stranded_timer_ = server_.executor.make_timer([this] { send_stranded(); });
+  }
+  slot.is_stranded = true;
+  if (stranded_++ == 0) {
+    const bool is_known = has_moved(server_, codec::first_keyspace(command));
+    stranded_timer_->arm(is_known ? now : now + kStrandedLook);
+  }
+  server_.pause.ask_always();
+  return true;
+}
+
+// When all that was sent has its answer: one that a later command has overtaken must not be done.
+void Connection::send_stranded() {
+  const std::shared_ptr<Connection> kept = shared_from_this();
+  const base::Instant now = server_.executor.now();
+  if (phase_ != Phase::open || stranded_ == 0) {
+    return;
+  }
+  const bool is_at_rest =
+      session_->in_flight() == 0 &&
+      (running_.job == nullptr || running_.slot->is_stranded || has_long_reply());
+  std::vector<Slot*> slots;
+  std::size_t overtaken = 0;
+  for (Slot* slot = pipeline_.first(); is_at_rest && slot != nullptr; slot = slot->next) {
+    if (slot->is_stranded) {
+      slots.push_back(slot);
+    } else if (was_done_by_shard(*slot)) {
+      overtaken = slots.size();
+    }
+  }
+  stranded_timer_->arm(now + kStrandedLook);
+  for (std::size_t i = 0; i < slots.size() && phase_ == Phase::open; ++i) {
+    Slot& slot = *slots[i];
+    slot.is_stranded = false;
+    --stranded_;
+    if (&slot == running_.slot) {  // the last one
+      begin_job_again();
+      return;
+    }
+    std::optional<std::string> command = relocate(server_, slot.command.view());
+    if (i < overtaken || now >= slot.deadline || !command.has_value()) {
+      slot.deadline = now;  // so it is not stranded again
+      on_complete(slot, base::fail(base::ErrorCode::database_moves));
+    } else {
+      slot.command = base::Buffer::take(*std::move(command));
+      session_->submit(slot);
+    }
+  }
+}
+
+// A job writes to a database with its last call alone.
+void Connection::begin_job_again() {
+  Slot& slot = *running_.slot;
+  slot.reply.clear();
+  codec::RespWriter reply(slot.reply, slot.protocol);
+  JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
+  running_.job->abandoned(context);
+  std::unique_ptr<Job> job = running_.job->give_back(client_);
+  running_.job = job != nullptr ? std::move(job) : handler_of(slot.id).job();
+  client_.database = current_database(server_, client_.database);
+  codec::RespRequestParser request(server_.options.connection.requests);
+  static_cast<void>(request.parse(slot.request.as_it_came()));  // it has passed once
+  if (slot.id == CommandId::exec && aborts_for_move()) {
+    reply.null_array();
+    run_job(JobNext::done);
+  } else {
+    run_job(running_.job->start(context, request.arguments()));
+  }
+  flush();
+  close_if_asked();
+  read_on_if_possible();
+}
+
+// Versions of one place say nothing in another.
+bool Connection::aborts_for_move() {
+  const bool aborts = std::ranges::any_of(client_.watched, [this](const WatchedKey& each) {
+    return has_moved(server_, each.keyspace);
+  });
+  if (aborts) {
+    client_.transaction.clear();
+    client_.watched.clear();
+  }
+  return aborts;
+}
+
+}  // namespace ostraka::gateway::resp

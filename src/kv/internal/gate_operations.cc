@@ -1,0 +1,113 @@
+// set_gate: which state of a gate follows which, and what happens on the way.
+#include "codec/gate.h"
+#include "kv/internal/gate_pieces.h"
+#include "kv/internal/operations.h"
+
+#include <algorithm>
+
+namespace ostraka::kv {
+namespace {
+
+using codec::GateState;
+
+// What has closed never serves the same keys again, and what has opened takes no more pieces.
+GateState state_behind(const Gate& gate, const codec::GateOrder& order) {
+  const bool is_shut = gate.state == GateState::closed || gate.state == GateState::vacated;
+  if (order.state == GateState::filling) {
+    return gate.state == GateState::open && gate.attempt == order.attempt ? GateState::open
+                                                                          : GateState::filling;
+  }
+  return is_shut && order.state != GateState::vacated ? gate.state : order.state;
+}
+
+// The record of a commit would go with the keyspace, while another shard may still ask for it.
+// Those of the home shard stay where they are.
+bool is_drained(const ShardState& state) {
+  const Claims& claims = state.claims;
+  return !state.extent.bounds().has_value() ||
+         (!claims.seal().has_value() &&
+          std::ranges::none_of(
+              claims.queues(),
+              [](const auto& row) { return row.second.value.front().is_staged(); }) &&
+          std::ranges::none_of(claims.decisions(),
+                               [](const auto& row) { return row.second.value.is_committed; }));
+}
+
+// Of a gate that marks. Who begins a round has ended the pass over the last but one.
+void begin_round(ShardState& state, model::KeyspaceId keyspace, const Gate& before,
+                 const codec::GateOrder& order, Gate& gate) {
+  const bool goes_on = before.marks() && before.attempt == order.attempt;
+  gate.round = std::max<std::uint64_t>(order.round, goes_on ? before.round : 1);
+  gate.marked = goes_on ? before.marked : state.prefix(keyspace);
+  if (!goes_on && before.marks()) {
+    state.gates.drop_marks_before(keyspace, before.round + 1);
+  } else if (goes_on && gate.round > before.round) {
+    state.gates.drop_marks_before(keyspace, gate.round - 1);
+  }
+}
+
+void open_filled(ShardState& state, const codec::GateOrder& order) {
+  // What had expired in its old place must not come back.
+  state.applied.log_time =
+      std::max(state.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
+  state.begin_moment();
+  state.past.begin_anew();  // pieces leave no former rows
+  state.note_removals();
+  state.awaited.note_all();
+}
+
+}  // namespace
+
+base::Status Operations::perform_for_mover(const Operation& operation, Writer& out) {
+  if (operation.code == codec::OpCode::put_piece) {
+    return put_piece(keys_, operation, index_, out);
+  }
+  return operation.code == codec::OpCode::pieces_of ? tell_pieces(keys_, operation, out)
+                                                    : set_gate(operation, out);
+}
+
+base::Status Operations::set_gate(const Operation& operation, Writer& out) {
+  const std::optional<codec::GateOrder> order = codec::read_gate_order(operation);
+  if (!order.has_value() || in_script_) {
+    out.failure(codec::Failure::bad_arguments);
+    return {};
+  }
+  const model::KeyspaceId keyspace = operation.keyspace;
+  const bool is_first = state_.gates.find(keyspace) == nullptr;
+  const Gate before = is_first ? Gate() : *state_.gates.find(keyspace);
+  if (order->epoch < before.epoch) {
+    out.nil();
+    return {};
+  }
+  const bool is_anew = before.attempt != order->attempt;
+  Gate gate{.state = state_behind(before, *order),
+            .epoch = order->epoch,
+            .attempt = order->attempt,
+            .is_spoiled = before.is_spoiled && !is_anew};
+  if (gate.marks()) {
+    begin_round(state_, keyspace, before, *order, gate);
+  } else if (before.marks()) {
+    state_.gates.drop_marks_before(keyspace, before.round + 1);
+  }
+  if ((gate.state == GateState::filling && is_anew && !is_first) ||
+      (gate.state == GateState::vacated && before.state != gate.state)) {
+    std::string result;
+    Writer dropped(result);
+    OSTRAKA_TRY(perform({.code = codec::OpCode::flush_keyspace, .keyspace = keyspace}, dropped));
+  }
+  if (gate.state == GateState::open && before.state == GateState::filling) {
+    open_filled(state_, *order);
+  }
+  state_.gates.set(keyspace, gate);
+  const auto& bounds = state_.extent.bounds();
+  codec::write_gate_report({.upper = bounds.has_value() ? bounds->upper : std::string(),
+                            .state = gate.state,
+                            .round = gate.round,
+                            .is_spoiled = state_.gates.is_spoiled(keyspace, gate),
+                            .is_drained = is_drained(state_),
+                            .log_time_ms = state_.applied.log_time.as_milliseconds()},
+                           out);
+  return {};
+}
+
+}  // namespace ostraka::kv
