@@ -6,6 +6,9 @@ set(scenario_names
     clocks_rates
     clocks_rates_apart
     clocks_suspended
+    cut_calm
+    cut_faults
+    cut_steps
     d1_ack_power
     e10_next_version
     e3_pairs
@@ -157,6 +160,7 @@ ostraka_module(
     internal/bank_workload.cc
     internal/bulk_workload.cc
     internal/compound_faults.cc
+    internal/database_moves.cc
     internal/element_workload.cc
     internal/expiry_workload.cc
     internal/fault_pairs.cc
@@ -220,6 +224,7 @@ ostraka_module(
     internal/bulk_workload.h
     internal/client_workload.h
     internal/compound_faults.h
+    internal/database_moves.h
     internal/element_workload.h
     internal/expiry_workload.h
     internal/fault_pairs.h

@@ -1,6 +1,7 @@
 #include "sim/faults.h"
 
 #include "sim/internal/compound_faults.h"
+#include "sim/internal/database_moves.h"
 #include "sim/internal/log_damage.h"
 #include "sim/internal/shard_faults.h"
 
@@ -285,6 +286,9 @@ base::Status carry_out(World& world, const std::vector<std::string>& words) {
   }
   if (strike_compound(world, words[0])) {
     return {};
+  }
+  if (words[0] == "place" || words[0] == "shuttle") {
+    return internal::move_database(world, words);
   }
   if (internal::is_shard_fault(words[0])) {
     return internal::order(world, words);

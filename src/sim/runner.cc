@@ -2,6 +2,7 @@
 
 #include "sim/engines.h"
 #include "sim/faults.h"
+#include "sim/internal/database_moves.h"
 #include "sim/internal/fault_pairs.h"
 #include "sim/internal/topologies.h"
 #include "sim/planted_bugs.h"
@@ -165,6 +166,9 @@ class Run {
       if (!world_.violation() && workload->operations_open() != 0) {
         world_.fail("I-L2: an operation has not ended at the quiet end");
       }
+    }
+    if (!world_.violation() && !internal::have_moves_ended(world_)) {
+      world_.fail("I-L2: a database is still on its way at the quiet end");
     }
     settle_pieces();
     // The leader may have written an entry of its own just now (sessions end).
