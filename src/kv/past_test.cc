@@ -128,11 +128,26 @@ TEST_F(PastTest, WritesBehindATransactionHaveNoEarlierMoment) {
   release("k", ahead);
   shard->advance_time(1000);
   shard->run(on(OpCode::set, "k", "later"));
-  EXPECT_EQ(get(ahead, "k"), "\"staged\"");
-  // The clock goes on meanwhile, a little slower, until the log time has caught up.
-  EXPECT_EQ(status_of(*shard).now, ahead + 950'000);
-  shard->advance_time(40'000);
+  close(*shard, ahead);
+  EXPECT_EQ(get(ahead, "k"), "\"later\"");
+  EXPECT_EQ(get(ahead - 1, "k"), "nil");
+}
+
+// As when a clock that was behind is put right, or a leader with a better one comes.
+TEST_F(PastTest, AStepOfTheLogTimeCarriesNoMomentAhead) {
+  set_policy(*shard, kHourMs);
+  close(*shard, now() + (kHourMs * codec::kMomentsPerMs), codec::kPastAnyDistance);
+  shard->advance_time(kHourMs + 1);
   EXPECT_EQ(status_of(*shard).now, now());
+}
+
+TEST_F(PastTest, AMomentFarAheadDoesNotAgeTheHistory) {
+  set_policy(*shard, kHourMs);
+  shard->run(on(OpCode::set, "k", "then"));
+  const codec::Moment then = now();
+  close(*shard, then + (2 * kHourMs * codec::kMomentsPerMs), codec::kPastAnyDistance);
+  shard->run(on(OpCode::set, "k", "since"));
+  EXPECT_EQ(get(then, "k"), "\"then\"");
 }
 
 TEST_F(PastTest, AMomentFarAheadIsNotTakenOver) {

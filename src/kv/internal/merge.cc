@@ -75,7 +75,7 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
   state.applied.log_time = std::max(state.applied.log_time, merge.log_time);
   Past other;
   OSTRAKA_TRY(other.load(state.engine, merge.other, merge.log_time));
-  state.past.absorb(std::move(other), state.applied.log_time);
+  state.past.absorb(other, state.applied.log_time);
   state.former.note_news();
   return {};
 }

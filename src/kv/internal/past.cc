@@ -11,9 +11,6 @@ namespace {
 
 // Beyond, two become one, which keeps more than either asked for.
 constexpr std::size_t kHoldsMax = 16;
-// A clock that is ahead of the log time loses so small a part of its speed, as the log time does
-// ahead of the wall clocks. Standing still, it would give all writes one moment.
-constexpr codec::Moment kLeadSlowerBy = 20;
 
 codec::Moment span_of(std::int64_t ms) {
   return std::clamp<std::int64_t>(ms, 0, codec::kPastMsMax) * codec::kMomentsPerMs;
@@ -21,16 +18,10 @@ codec::Moment span_of(std::int64_t ms) {
 
 }  // namespace
 
-codec::Moment Past::running_lead() const {
-  const Moment passed = std::max<Moment>(log_ - lead_at_, 0);
-  return lead_ == 0 ? 0 : bounded(lead_ + passed - (passed / kLeadSlowerBy));
-}
-
 void Past::advance_in_detail() {
-  now_ = std::max(log_, running_lead());
+  now_ = std::max(log_, lead_);
   if (lead_ != 0 && now_ == log_) {
     lead_ = 0;
-    lead_at_ = 0;
     is_dirty_ = true;
   }
   is_dirty_ |= std::erase_if(holds_, [this](const Hold& each) { return each.until <= log_; }) > 0;
@@ -42,8 +33,9 @@ void Past::advance_in_detail() {
 void Past::set_since() {
   Moment since = 0;
   if (policy_ms_ != 0 || !holds_.empty() || !owned_.empty()) {
+    // By the log time: a moment far ahead, which a wrong clock has brought, must drop nothing.
     Moment wanted =
-        std::min(now_ - span_of(policy_ms_), holds_.empty() ? now_ : holds_.front().from);
+        std::min(log_ - span_of(policy_ms_), holds_.empty() ? now_ : holds_.front().from);
     for (const auto& [owner, hold] : owned_) {
       wanted = std::min(wanted, hold.from);
     }
@@ -57,7 +49,6 @@ void Past::reach(Moment moment) {
   if (bounded(moment) > now_) {
     now_ = bounded(moment);
     lead_ = now_;
-    lead_at_ = log_;
     is_dirty_ = true;
   }
 }
@@ -127,10 +118,9 @@ void Past::begin_anew() {
   }
 }
 
-void Past::absorb(Past other, base::WallTime log_time) {
+void Past::absorb(const Past& other, base::WallTime log_time) {
   advance(log_time);
-  other.log_ = log_;
-  reach(other.running_lead());
+  reach(other.lead_);
   const bool is_whole = is_kept() && other.is_kept();
   since_ = is_whole ? std::max(since_, other.since_) : 0;
   policy_ms_ = std::max(policy_ms_, other.policy_ms_);
@@ -155,7 +145,6 @@ base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTi
   }
   if (present) {
     lead_ = bounded(in.i64());
-    lead_at_ = bounded(in.i64());
     since_ = bounded(in.i64());
     policy_ms_ = span_of(in.i64()) / codec::kMomentsPerMs;
     while (in.ok() && in.remaining() > 0) {
@@ -172,7 +161,7 @@ base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTi
     }
   }
   log_ = moment_of(log_time);
-  now_ = std::max(log_, running_lead());
+  now_ = std::max(log_, lead_);
   return {};
 }
 
@@ -184,7 +173,6 @@ std::string Past::encode() const {
   base::Writer writer(out);
   writer.u8(kMetaFormatVersion);
   writer.i64(lead_);
-  writer.i64(lead_at_);
   writer.i64(since_);
   writer.i64(policy_ms_);
   const auto write = [&writer](const Hold& hold, std::uint64_t owner) {
@@ -214,7 +202,6 @@ void Past::emit(port::WriteBatch& batch, model::ShardId shard) {
 Past Past::clock_alone() const {
   Past clock;
   clock.lead_ = lead_;
-  clock.lead_at_ = lead_at_;
   return clock;
 }
 

@@ -60,7 +60,7 @@ class Past {
   // Keys have changed without leaving their former rows: nothing before now can be read.
   void begin_anew();
   // Takes over the clock and the promises of a neighbour whose keys come here.
-  void absorb(Past other, base::WallTime log_time);
+  void absorb(const Past& other, base::WallTime log_time);
 
   // Errors: io_error, corruption, format_unknown.
   [[nodiscard]] base::Status load(port::Engine& engine, model::ShardId shard,
@@ -80,15 +80,15 @@ class Past {
   static constexpr Moment kMomentMax = Moment{1} << 61;
 
   void advance_in_detail();
-  [[nodiscard]] Moment running_lead() const;
   void add_hold(const Hold& added);
   void add_hold(std::uint64_t owner, const Hold& added);
   void set_since();
 
   Moment log_ = 0;
   Moment now_ = 0;
-  Moment lead_ = 0;     // the last moment that was reached ahead of the log time; 0: none
-  Moment lead_at_ = 0;  // the log time then
+  // The last moment that was reached ahead of the log time; 0: none. It waits for the log time:
+  // running along, it would make each step of that, too, and get ahead of all clocks.
+  Moment lead_ = 0;
   Moment since_ = 0;
   std::int64_t policy_ms_ = 0;
   std::vector<Hold> holds_;  // both members rise
