@@ -115,6 +115,20 @@ TEST_F(MergeTest, TwoBecomeOneByHandWhileTheyAreWritten) {
   expect_filled(0, 17, kKeys);
 }
 
+// Such a leader asks the others for the time whenever it wakes, and refuses until they answer.
+TEST_F(MergeTest, ASleepingShardWhoseLeadersClockIsAheadTakesItsNeighbour) {
+  begin_with_two();
+  ASSERT_TRUE(run_until([this] { return leading(kLeft)->asleep(); }, Duration::seconds(60)));
+  for (std::size_t i = 0; i < 3; ++i) {
+    if (copy(i, kLeft)->leads()) {
+      machines_[i]->clock.jump_wall(Duration::milliseconds(400));
+    }
+  }
+  order("shard/merge", R"({"shard":2})");
+  EXPECT_TRUE(run_until([this] { return copy(0, kLeft)->state_machine().bounds()->upper.empty(); },
+                        Duration::seconds(10)));
+}
+
 TEST_F(MergeTest, AnotherLeaderOfTheHomeShardCarriesTheOrderOut) {
   begin_with_two();
   order("shard/merge", R"({"shard":2})");

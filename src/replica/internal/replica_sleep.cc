@@ -48,8 +48,10 @@ void Replica::Impl::look_for_sleep() {
     return;
   }
   const base::Instant now = parts_.executor.now();
-  const std::uint64_t asked =
-      counters_.commands + counters_.lease_reads + counters_.barrier_reads + sleep_.questions;
+  // Who was refused comes again: asleep by then, a leader that has to ask for the time on waking
+  // would refuse for ever.
+  const std::uint64_t asked = counters_.commands + counters_.refused + counters_.lease_reads +
+                              counters_.barrier_reads + sleep_.questions;
   const std::uint64_t uses = asked + counters_.entries_applied;
   if (uses != std::exchange(sleep_.uses, uses)) {
     sleep_.used_at = now;
