@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::node::testing {
@@ -34,6 +35,24 @@ class RedisWorldTest : public KeyspacesTest {
     clients_.emplace_back().connect(*machines_[machine], port);
     EXPECT_TRUE(run_until([this] { return clients_.back().is_open(); }));
     return clients_.size() - 1;
+  }
+
+  // The third node anew, and a client of it in database 17.
+  std::size_t restart_third(Options options) {
+    clients_[2].close();
+    machines_[2]->crash();
+    start(2, std::move(options));
+    EXPECT_TRUE(run_until([this] { return machines_[2]->ready; }));
+    const std::size_t client = connect(2);
+    EXPECT_TRUE(run_until(
+        [&] { return say(client, "SELECT 17") == "OK" && say(client, "EXISTS a b c d") == "0"; }));
+    return client;
+  }
+  void isolate_third_for(Duration span) {
+    fabric_.cut("n3", "n1");
+    fabric_.cut("n3", "n2");
+    scheduler_.run_until(scheduler_.now() + span);
+    fabric_.heal_all();
   }
 
   // All at once.

@@ -93,6 +93,25 @@ TEST_F(SpreadScripts, OneThatIsEndedHasDoneNothing) {
   EXPECT_EQ(say(1, "EXISTS a b d"), "0");
 }
 
+TEST_F(SpreadScripts, OneThatWasHeldUpByShardsIsNotCalledEndless) {
+  Options options = member();
+  options.redis.call_deadline = Duration::seconds(2);  // a script has a second less
+  const std::size_t client = restart_third(std::move(options));
+  const std::string script =
+      eval("for i = 1, 50 do redis.call('MGET', 'a'..i, 'b'..i, 'c'..i) end return 7", "2 a b");
+  const auto hold_up = [&](const Lines& lines) {
+    const auto reads = [this] { return machines_[2]->node->router()->status().counters.reads; };
+    send(client, lines);
+    const std::uint64_t before = reads();
+    EXPECT_TRUE(run_until([&] { return reads() > before + 10; }));
+    isolate_third_for(Duration::milliseconds(1050));
+    return answers(client, lines.size());
+  };
+  EXPECT_THAT(hold_up({"OSTRAKA.BEGIN", script, "OSTRAKA.COMMIT"}),
+              ElementsAre("OK", HasSubstr("a script waited for shards"), StartsWith("-TRYAGAIN")));
+  EXPECT_THAT(hold_up({script}), ElementsAre("7"));  // by a second try
+}
+
 TEST_F(SpreadScripts, OthersRunWhileOneWaitsAndItsNodeMayGo) {
   for (const std::size_t client : {0U, 1U, 2U}) {
     send(client, {eval(kWriteAndHang, "2 a b")});

@@ -20,6 +20,8 @@ constexpr std::int64_t kCommandsOfSlice = 100;
 constexpr base::Duration kBetweenSlices = base::Duration::microseconds(50);
 // SCRIPT KILL is meant for one that hangs, not for those that wait for a shard at that moment.
 constexpr base::Duration kKillableAfter = base::Duration::milliseconds(100);
+// An answer that takes longer was held up. Shorter ones are what an endless script consists of.
+constexpr base::Duration kHeldUpAfter = base::Duration::milliseconds(100);
 
 }  // namespace
 
@@ -41,7 +43,13 @@ class SpreadScripts::Run final : public port::ScriptState,
       log_time_ = base::WallTime::from_milliseconds(workspace_->coordinator().log_time_ms());
       run_ = owner_.context_.options.scripts->begin(script_.keyspace, script_.value, *this);
     }
-    if (is_killed_ || age() >= owner_.context_.options.script_time_max) {
+    const base::Duration time_max = owner_.context_.options.script_time_max;
+    if (!is_killed_ && age() >= time_max && held_up_ >= time_max / 2) {
+      const base::Error waited{base::ErrorCode::conflict,
+                               "a script waited for shards for too long"};
+      workspace_->fail(waited);
+      end(std::unexpected(waited));
+    } else if (is_killed_ || age() >= time_max) {
       end_undone(is_killed_ ? "it was killed" : "it ran for too long");
     } else if (run_->advance()) {
       std::string results;
@@ -78,6 +86,7 @@ class SpreadScripts::Run final : public port::ScriptState,
 
  private:
   void send(base::Buffer command) {
+    sent_at_ = owner_.context_.executor.now();
     workspace_->execute(std::move(command), [weak = weak_from_this()](Answer answer) {
       const std::shared_ptr<Run> self = weak.lock();
       if (self == nullptr) {
@@ -87,6 +96,8 @@ class SpreadScripts::Run final : public port::ScriptState,
         self->end(std::move(answer));  // no pcall may catch it
         return;
       }
+      const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
+      self->held_up_ = self->held_up_ + (waited >= kHeldUpAfter ? waited : base::Duration());
       self->results_ = *std::move(answer);
       self->is_waiting_ = false;
       if (++self->commands_ % kCommandsOfSlice == 0) {
@@ -136,6 +147,8 @@ class SpreadScripts::Run final : public port::ScriptState,
   const codec::Operation script_;
   OnAnswer done_;
   base::Instant began_;
+  base::Instant sent_at_;
+  base::Duration held_up_;
   base::WallTime log_time_;
   std::int64_t slices_ = 0;
   std::int64_t commands_ = 0;
