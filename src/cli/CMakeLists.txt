@@ -28,6 +28,7 @@ ostraka_module(
     internal/http_client.cc
     internal/key_loader.cc
     internal/keyspace_changes.cc
+    internal/keyspace_history.cc
     internal/large_stream.cc
     internal/large_value.cc
     internal/nameless_file.cc
@@ -77,6 +78,7 @@ ostraka_module(
     internal/http_client.h
     internal/key_loader.h
     internal/keyspace_changes.h
+    internal/keyspace_history.h
     internal/large_stream.h
     internal/large_value.h
     internal/nameless_file.h

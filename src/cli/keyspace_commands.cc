@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/internal/admin_client.h"
 #include "cli/internal/keyspace_changes.h"
+#include "cli/internal/keyspace_history.h"
 #include "cli/internal/shard_moves.h"
 #include "cli/internal/shard_recover.h"
 
@@ -40,6 +41,9 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
   for (const Json& row : answer.value(what, Json::array())) {
     if (!is_shown || is_shown(row)) {
       rows.push_back(row);
+      if (!endpoint.json && row.contains("history_ms")) {
+        rows.back()["history"] = history_cell(row);
+      }
     }
   }
   if (endpoint.json) {
@@ -82,7 +86,7 @@ class KeyspaceCommand final : public Command {
     if (list_->parsed()) {
       return show_list(endpoint_, "keyspaces",
                        {"name", "database", "partition", "replicas", "shards", "led", "operations",
-                        "spread", "prefer_leader"});
+                        "spread", "prefer_leader", "history"});
     }
     if (changes_.parsed()) {
       return changes_.run();
@@ -115,6 +119,7 @@ class KeyspaceCommand final : public Command {
                         "Or one that gets more reads and writes a second (5000); 0 = never");
     create_->add_option("--prefer-leader", prefer_leader_, "LABEL=VALUE of nodes that lead");
     create_->add_option("--reads", reads_, kReadsHelp);
+    declare_history(*create_, history_ms_);
     create_->footer("Example: ostraka keyspace create sessions --db 18 --partition slots");
   }
 
@@ -131,6 +136,9 @@ class KeyspaceCommand final : public Command {
     }
     if (split_ops_.has_value()) {
       body["split_ops"] = *split_ops_;
+    }
+    if (history_ms_.value_or(0) != 0) {
+      body["history_ms"] = history_ms_.value_or(0);
     }
     if (!split_at_.empty()) {
       body["split_at"] = split_at_;
@@ -156,6 +164,9 @@ class KeyspaceCommand final : public Command {
       fmt::print("{}: {} {} with {} {}{}; clients reach it by SELECT {}\n", name_, shards,
                  shards == "1" ? "shard" : "shards", copies, copies == "1" ? "copy" : "copies",
                  shards == "1" ? "" : " each", database_);
+      if (body.contains("history_ms")) {
+        print_history(answer);
+      }
     }
     return code;
   }
@@ -190,6 +201,7 @@ class KeyspaceCommand final : public Command {
   std::vector<std::string> split_at_;
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
+  std::optional<std::uint64_t> history_ms_;
   std::vector<std::string> spread_;
   std::string prefer_leader_;
   std::string reads_;

@@ -3,6 +3,7 @@
 #include "cli/internal/redis_client.h"
 #include "cli/internal/redis_flags.h"
 #include "codec/resp_parser.h"
+#include "codec/time_text.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -12,6 +13,7 @@
 #include <cctype>
 #include <cstdint>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -28,10 +30,12 @@ constexpr const char* kTxnHelp =
     "Each line is a Redis command, quoted as for redis-cli; its reply is printed at once.\n"
     "The line `commit` or the end of the input commits; `rollback` or Ctrl-C leaves everything\n"
     "as it was. Unless the input is a terminal, so does the first error. What was read counts\n"
-    "only when `committed` has been printed. A transaction may stay open for 60 s.\n\n"
+    "only when `committed` has been printed; with --snapshot or --at it counts at once.\n"
+    "--at needs `ostraka keyspace alter NAME --history`. A transaction may stay open for 60 s.\n\n"
     "Exit codes: 0 committed, 1 rolled back or failed, 2 wrong flags or a line that cannot be\n"
     "read, 3 no server, leader or quorum, 4 unknown outcome, 5 a conflict: try again.\n"
     "Examples:\n  ostraka txn --db 16\n"
+    "  echo 'HGETALL cart:7' | ostraka txn --at 2026-03-01T14:30:00Z\n"
     "  printf 'DECRBY alice 10\\nINCRBY bob 10\\n' | ostraka txn";
 
 int code_of_error(std::string_view error) {
@@ -84,6 +88,16 @@ class TxnCommand final : public Command {
     server_.declare(*app);
     app->add_option("--db", database_, "Database number to begin in (0)");
     app->add_flag("--readonly", is_read_only_, "Refuse commands that write");
+    app->add_flag("--snapshot", is_snapshot_,
+                  "Read all keys as of the first command; conflict only on keys that are written");
+    app->add_option("--at", at_, "Only read, as of a time: " + std::string(codec::kTimeForms))
+        ->type_name("TIME")
+        ->check([](const std::string& text) {
+          const auto far_on = base::WallTime::from_milliseconds(std::int64_t{1} << 42);
+          return codec::parse_time(text, far_on).has_value()
+                     ? std::string()
+                     : text + " is no time: give " + std::string(codec::kTimeForms);
+        });
     app->footer(kTxnHelp);
     return app;
   }
@@ -132,10 +146,17 @@ class TxnCommand final : public Command {
     if (database_ != 0) {
       code = call({"SELECT", std::to_string(database_)}, {}, reply).code;
     }
-    return code != kExitOk
-               ? code
-               : call({"OSTRAKA.BEGIN", is_read_only_ ? "READONLY" : "SERIALIZABLE"}, {}, reply)
-                     .code;
+    std::vector<std::string> words{"OSTRAKA.BEGIN"};
+    if (is_snapshot_) {
+      words.emplace_back("SNAPSHOT");
+    }
+    if (is_read_only_) {
+      words.emplace_back("READONLY");
+    }
+    if (at_.has_value()) {
+      words.insert(words.end(), {"AT", *at_});
+    }
+    return code != kExitOk ? code : call(words, {}, reply).code;
   }
 
   Outcome take(const std::string& line, const std::string& place) {
@@ -206,6 +227,8 @@ class TxnCommand final : public Command {
   RedisClient client_;
   std::uint32_t database_ = 0;
   bool is_read_only_ = false;
+  bool is_snapshot_ = false;
+  std::optional<std::string> at_;
 };
 
 }  // namespace

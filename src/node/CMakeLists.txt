@@ -20,6 +20,8 @@ ostraka_module(
     internal/forming.cc
     internal/frozen_shards.cc
     internal/greeting.cc
+    internal/history_keeper.cc
+    internal/history_requests.cc
     internal/home_dump.cc
     internal/http_routes.cc
     internal/joining.cc
@@ -80,6 +82,8 @@ ostraka_module(
     internal/forming.h
     internal/frozen_shards.h
     internal/greeting.h
+    internal/history_keeper.h
+    internal/history_requests.h
     internal/home_dump.h
     internal/http_routes.h
     internal/joining.h
@@ -128,6 +132,7 @@ ostraka_module(
     directory_access_test.cc
     engine_test.cc
     gap_test.cc
+    history_test.cc
     keyspace_changes_test.cc
     keyspace_definition_test.cc
     keyspaces_test.cc
@@ -155,6 +160,7 @@ ostraka_module(
     shard_orders_test.cc
     shard_recovery_test.cc
     shard_report_test.cc
+    snapshots_test.cc
     spread_scripts_test.cc
     start_room_test.cc
     survivor_test.cc

@@ -123,8 +123,12 @@ TEST_F(OpenTransactions, NothingBehindARefusedBeginIsDone) {
     EXPECT_THAT(pipeline(client, {line, "SET a 1", kRollback, "PING"}),
                 ElementsAre(HasSubstr(why), has_failed("ERR"), "OK", "PONG"));
   };
-  expect_refused(0, "OSTRAKA.BEGIN SNAPSHOT", "SNAPSHOT is not supported");
-  expect_refused(0, "OSTRAKA.BEGIN READONLY AT 5", "AT is not supported");
+  expect_refused(0, "OSTRAKA.BEGIN SNAPSHOT SERIALIZABLE", "goes with neither");
+  expect_refused(0, "OSTRAKA.BEGIN SERIALIZABLE AT -5", "goes with neither");
+  expect_refused(0, "OSTRAKA.BEGIN AT noon", "AT takes milliseconds since 1970");
+  expect_refused(0, "OSTRAKA.BEGIN AT 2100-01-01T00:00Z", "has not come yet");
+  expect_refused(0, "OSTRAKA.BEGIN AT", "syntax error");
+  expect_refused(0, "OSTRAKA.BEGIN AT -5 AT -5", "syntax error");
   expect_refused(0, "OSTRAKA.BEGIN QUICKLY", "syntax error");
 
   Options options = member();

@@ -2,6 +2,7 @@ ostraka_module(
   NAME router
   LAYER 4a
   SOURCES
+    caller.cc
     cluster_router.cc
     internal/apart.cc
     internal/apart_elements.cc
@@ -50,6 +51,7 @@ ostraka_module(
     shard_map.cc
     waiting_room.cc
   HEADERS
+    caller.h
     cluster_router.h
     node_router.h
     router.h

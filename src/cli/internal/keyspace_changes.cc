@@ -1,6 +1,7 @@
 #include "cli/internal/keyspace_changes.h"
 
 #include "cli/commands.h"
+#include "cli/internal/keyspace_history.h"
 
 #include <fmt/format.h>
 
@@ -34,6 +35,10 @@ std::string list_text(const Json& list) {
 void print_definition(const Json& keyspace) {
   fmt::print("{}: {}, clients reach it by SELECT {}\n", cell(keyspace, "name"),
              cell(keyspace, "partition"), cell(keyspace, "database"));
+  print_history(keyspace);
+  if (cell(keyspace, "partition") == "whole") {
+    return;
+  }
   const std::string spread = list_text(keyspace.value("spread", Json::array()));
   const std::string leaders = cell(keyspace, "prefer_leader");
   fmt::print("copies of a shard: {}{}{}\n", number(keyspace, "replicas"),
@@ -90,11 +95,13 @@ void KeyspaceChanges::declare_alter() {
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
   alter_->add_option("--split-ops", split_ops_,
                      "Or one that gets more reads and writes a second; 0 = never");
+  declare_history(*alter_, history_ms_);
   alter_->add_option("--reads", reads_, kReadsHelp);
   alter_->add_option("--partition", partition_, "Cannot change: keys lie by it");
   alter_->add_option("--db", database_, "Cannot change while the keyspace is there");
   alter_->footer(
       "What is not named stays. Copies are added and removed a few at a time, while it serves.\n"
+      "Databases 0 to 15 have one history for all: ostraka keyspace alter 0 --history 1h\n"
       "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
       "Example: ostraka keyspace alter sessions --replicas 5 --spread zone");
 }
@@ -116,6 +123,9 @@ int KeyspaceChanges::run() {
     return code;
   }
   print_definition(answer);
+  if (!answer.contains("shards")) {
+    return code;
+  }
   const Json shards = answer.value("shards", Json::array());
   fmt::print("{} {}, {}, {} reads and writes a second\n\n", shards.size(),
              shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),
@@ -137,6 +147,7 @@ int KeyspaceChanges::alter() {
   put("prefer_leader", prefer_leader_);
   put("split_bytes", split_bytes_);
   put("split_ops", split_ops_);
+  put("history_ms", history_ms_);
   put("reads", reads_);
   put("partition", partition_);
   put("database", database_);

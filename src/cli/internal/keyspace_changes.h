@@ -34,6 +34,7 @@ class KeyspaceChanges {
   std::optional<std::string> prefer_leader_;
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
+  std::optional<std::uint64_t> history_ms_;
   std::optional<std::string> reads_;
   std::optional<std::string> partition_;  // refused by the server, in words
   std::optional<std::uint32_t> database_;

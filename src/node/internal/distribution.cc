@@ -46,6 +46,7 @@ Distribution::Distribution(const Parts& parts)
                .self = parts.self,
                .state = parts.state}),
       versions_(parts.store),
+      histories_({parts.executor, parts.store, router_, directory_}),
       orders_(parts.executor, parts.store),
       copy_answers_(parts.store, parts.self.node),
       recovery_({.executor = parts.executor,
@@ -85,6 +86,7 @@ Distribution::Distribution(const Parts& parts)
                  .orders = orders_,
                  .controller = controller_,
                  .recovery = recovery_}),
+      history_requests_({parts.executor, parts.store, router_, directory_, requests_}),
       timer_(parts.executor.make_timer([this] { look(); })) {}
 
 Distribution::~Distribution() { alive_.reset(); }
@@ -94,7 +96,7 @@ void Distribution::begin(Admin& admin) {
       [this](const std::string& what, const std::string& body, Admin::OnReply on_reply) {
         const replica::Replica* home = parts_.store.find(model::kHomeShard);
         if (home->cluster_version() >= kNeeded) {
-          requests_.handle(what, body, std::move(on_reply));
+          history_requests_.handle(what, body, std::move(on_reply));
         } else {
           early_.push_back({what, body, std::move(on_reply), parts_.executor.now() + kEarlyLimit});
         }
@@ -145,6 +147,7 @@ void Distribution::on_report(model::NodeId from, base::ByteView body) {
 void Distribution::on_role(model::ShardId shard) {
   reports_.on_change(shard);
   versions_.on_role(shard);
+  histories_.on_role(shard);
 }
 
 void Distribution::on_split(model::ShardId shard, model::ShardId child) {
@@ -199,6 +202,7 @@ void Distribution::look() {
   if (version != routed_) {
     route();
   }
+  histories_.tick();
   // A node that has just entered has an empty copy at first.
   if (router_.ready() && home->applied().value() != 0) {
     router_.trust_map();
@@ -227,7 +231,7 @@ void Distribution::answer_early(bool may_begin) {
     Early early = std::move(early_[i]);
     early_.erase(early_.begin() + static_cast<std::ptrdiff_t>(i));
     if (may_begin) {
-      requests_.handle(early.what, early.body, std::move(early.on_reply));
+      history_requests_.handle(early.what, early.body, std::move(early.on_reply));
     } else {
       early.on_reply(base::fail(base::ErrorCode::unsupported,
                                 "keyspaces need cluster version 2: every node must run a program "
@@ -269,6 +273,7 @@ void Distribution::route() {
     return;
   }
   routed_ = read->version;
+  histories_.on_directory(read->directory);
   reports_.begin();
   reports_.keep_only(read->directory);
   expected_.clear();

@@ -10,6 +10,8 @@
 #include "node/internal/copy_keeper.h"
 #include "node/internal/directory_access.h"
 #include "node/internal/frozen_shards.h"
+#include "node/internal/history_keeper.h"
+#include "node/internal/history_requests.h"
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/merger.h"
 #include "node/internal/piece_versions.h"
@@ -98,6 +100,7 @@ class Distribution {
   DirectoryAccess directory_;
   CopyKeeper copies_;
   PieceVersions versions_;
+  HistoryKeeper histories_;
   ShardOrders orders_;
   CopyAnswers copy_answers_;
   ShardRecovery recovery_;
@@ -105,6 +108,7 @@ class Distribution {
   Controller controller_;
   FrozenShards frozen_;
   KeyspaceRequests requests_;
+  HistoryRequests history_requests_;
   std::unique_ptr<port::Timer> timer_;
   std::uint64_t routed_ = 0;           // version of the directory that the router has
   std::set<model::ShardId> expected_;  // by it, from splits

@@ -1,6 +1,7 @@
 #include "node/internal/keyspace_definition.h"
 
 #include "base/assert.h"
+#include "codec/past.h"
 #include "codec/position.h"
 #include "node/cluster.h"
 #include "node/internal/json_text.h"
@@ -37,9 +38,9 @@ std::unexpected<base::Error> wrong(std::string text) {
 
 // A field that nobody knows is a typing error, not a wish to be passed over.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 11> kKnown{
+  constexpr std::array<std::string_view, 12> kKnown{
       "name",        "database",  "partition", "replicas", "spread", "prefer_leader",
-      "split_bytes", "split_ops", "shards",    "split_at", "reads"};
+      "split_bytes", "split_ops", "shards",    "split_at", "reads",  "history_ms"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end()) {
       return wrong(fmt::format("'{}' is no field of a keyspace", key));
@@ -89,6 +90,10 @@ base::Result<std::vector<std::string>> list_of(const Json& json, const char* key
   return list;
 }
 
+base::Result<std::uint64_t> history_of(const Json& json, std::uint64_t otherwise) {
+  return number_of(json, "history_ms", otherwise, 0, codec::kPastMsMax);
+}
+
 // What is not named stays.
 base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   OSTRAKA_ASSIGN(const std::uint64_t replicas, number_of(json, "replicas", record.replicas, 1, 5));
@@ -116,6 +121,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
     }
     record.reads = known->second;
   }
+  OSTRAKA_ASSIGN(record.history_ms, history_of(json, record.history_ms));
   constexpr std::uint64_t kAny = std::uint64_t{1} << 50;
   OSTRAKA_ASSIGN(record.split_bytes, number_of(json, "split_bytes", record.split_bytes, 0, kAny));
   OSTRAKA_ASSIGN(record.split_ops, number_of(json, "split_ops", record.split_ops, 0, kAny));
@@ -163,6 +169,10 @@ base::Status check_cut(model::Partition partition, base::ByteView position) {
                              position, tag));
   }
   return {};
+}
+
+base::Result<std::uint64_t> history_in(base::ByteView json, std::uint64_t otherwise) {
+  return history_of(Json::parse(json, nullptr, /*allow_exceptions=*/false), otherwise);
 }
 
 std::string_view text_of(model::ReadSpread reads) {

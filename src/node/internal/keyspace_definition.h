@@ -53,6 +53,9 @@ struct NewKeyspace {
 // The split is done: both records say so.
 void take_apart(model::ShardRecord& parent, model::ShardRecord& child);
 
+// The field "history_ms". Errors: invalid_argument.
+[[nodiscard]] base::Result<std::uint64_t> history_in(base::ByteView json, std::uint64_t otherwise);
+
 // Errors: invalid_argument, when keys that are written together would lie on both sides.
 [[nodiscard]] base::Status check_cut(model::Partition partition, base::ByteView position);
 

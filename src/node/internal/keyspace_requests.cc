@@ -162,7 +162,8 @@ void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnRepl
                                              {"database", added.record.database},
                                              {"partition", text_of(added.record.partition)},
                                              {"replicas", founders->front().size()},
-                                             {"shards", added.shards.size()}}),
+                                             {"shards", added.shards.size()},
+                                             {"history_ms", added.record.history_ms}}),
                       .on_reply = std::move(on_reply)};
   for (const model::ShardRecord& shard : added.shards) {
     change.put(shard);

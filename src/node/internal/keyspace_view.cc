@@ -76,6 +76,7 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
           {"prefer_leader", keyspace.prefer_leader},
           {"split_bytes", keyspace.split_bytes},
           {"split_ops", keyspace.split_ops},
+          {"history_ms", keyspace.history_ms},
           {"reads", text_of(keyspace.reads)}};
 }
 

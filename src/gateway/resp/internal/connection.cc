@@ -549,7 +549,7 @@ void Connection::run_job(JobNext next) {
     call.command = base::Buffer::take(builder_.take());
     call.consistency = running_.job->needs_latest() ? router::Consistency() : client_.consistency;
     call.deadline = running_.deadline;
-    session_for(running_.slot->id).submit(call);
+    (running_.job->calls_beside_open() ? *session_ : session_for(running_.slot->id)).submit(call);
     return;
   }
   Slot& slot = *running_.slot;

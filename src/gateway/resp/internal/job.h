@@ -47,6 +47,8 @@ class Job {
   [[nodiscard]] virtual std::size_t held_bytes() const { return 0; }
   // Reads of this job must be linearizable whatever READONLY said.
   [[nodiscard]] virtual bool needs_latest() const { return false; }
+  // The next call is about nothing of the client's: it is no part of an open transaction.
+  [[nodiscard]] virtual bool calls_beside_open() const { return false; }
 };
 
 using JobFactory = std::unique_ptr<Job> (*)();

@@ -95,6 +95,7 @@ class ScanJob final : public Job {
 
   // A cursor just handed out by another node must be found.
   bool needs_latest() const override { return phase_ == Phase::resolving; }
+  bool calls_beside_open() const override { return phase_ != Phase::paging; }
 
  private:
   enum class Phase : std::uint8_t { resolving, paging, storing };

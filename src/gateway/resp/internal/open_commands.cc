@@ -1,5 +1,6 @@
 #include "gateway/resp/internal/open_commands.h"
 
+#include "codec/time_text.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/handlers.h"
 #include "gateway/resp/internal/publishing.h"
@@ -15,20 +16,40 @@ constexpr std::string_view kNotAtClusterAddress =
 constexpr std::string_view kNoOpenTransactions =
     "ERR no OSTRAKA.BEGIN until every node runs this release and the cluster version is 3";
 
-// Empty when the words are fine, else the error.
-std::string_view read_begin(Arguments words, bool& is_read_only) {
-  for (const base::ByteView word : words.subspan(1)) {
-    if (equals_ignoring_case(word, "readonly")) {
-      is_read_only = true;
-    } else if (equals_ignoring_case(word, "snapshot")) {
-      return "ERR OSTRAKA.BEGIN SNAPSHOT is not supported: every transaction is SERIALIZABLE";
-    } else if (equals_ignoring_case(word, "at")) {
-      return "ERR OSTRAKA.BEGIN AT is not supported: earlier values are not kept";
-    } else if (!equals_ignoring_case(word, "serializable")) {
-      return text::kSyntax;
-    }
+// Empty when it is fine, else the error.
+std::string read_at(base::ByteView word, base::WallTime now, OpenTransaction::Terms& terms) {
+  terms.at = codec::parse_time(word, now);
+  terms.is_snapshot = true;
+  terms.is_read_only = true;
+  if (!terms.at.has_value()) {
+    return "ERR AT takes " + std::string(codec::kTimeForms);
+  }
+  if (*terms.at > now) {
+    return "ERR the time " + codec::time_text(*terms.at) + " has not come yet: here it is " +
+           codec::time_text(now);
   }
   return {};
+}
+
+// The same.
+std::string read_begin(Arguments words, base::WallTime now, OpenTransaction::Terms& terms) {
+  bool is_serializable = false;
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    if (equals_ignoring_case(words[i], "readonly")) {
+      terms.is_read_only = true;
+    } else if (equals_ignoring_case(words[i], "snapshot")) {
+      terms.is_snapshot = true;
+    } else if (equals_ignoring_case(words[i], "serializable")) {
+      is_serializable = true;
+    } else if (!equals_ignoring_case(words[i], "at") || terms.at.has_value() ||
+               ++i == words.size()) {
+      return std::string(text::kSyntax);
+    } else if (std::string refusal = read_at(words[i], now, terms); !refusal.empty()) {
+      return refusal;
+    }
+  }
+  return is_serializable && terms.is_snapshot ? "ERR SERIALIZABLE goes with neither SNAPSHOT nor AT"
+                                              : "";
 }
 
 // As after a MULTI that did not run: who tries again begins where the first try began.
@@ -52,6 +73,11 @@ bool fits_open(const CommandSpec& spec) {
   }
   // What goes over keys that it does not name could not be checked at the commit.
   return handler.local != nullptr || has_keys(spec) || runs_script(id) || is_beside_open(id);
+}
+
+bool walks_keys(CommandId id) {
+  return id == CommandId::keys || id == CommandId::scan || id == CommandId::dbsize ||
+         id == CommandId::randomkey;
 }
 
 class CommitJob final : public Job {
@@ -91,7 +117,7 @@ void answer_begin(LocalContext& context, Arguments words, codec::RespWriter& rep
       .began = server.executor.now(),
       .time_max = server.options.connection.open_transaction_max,
       .message_bytes_max = server.options.connection.transaction_bytes_max};
-  std::string_view refusal = read_begin(words, terms.is_read_only);
+  std::string refusal = read_begin(words, server.router.log_time_now(), terms);
   if (refusal.empty() && server.options.cluster != nullptr) {
     refusal = kNotAtClusterAddress;
   } else if (refusal.empty() && !server.router.has_transactions()) {
@@ -103,7 +129,10 @@ void answer_begin(LocalContext& context, Arguments words, codec::RespWriter& rep
     return;
   }
   context.client.database_at_begin = context.client.database;
-  context.client.open = std::make_unique<OpenTransaction>(server.router.begin_transaction(), terms);
+  context.client.open = std::make_unique<OpenTransaction>(
+      terms.is_snapshot ? server.router.begin_snapshot(terms.at, terms.time_max)
+                        : server.router.begin_transaction(),
+      terms);
   reply.simple("OK");
 }
 
@@ -124,6 +153,12 @@ std::string refusal_in_open(const ClientState& client, const CommandSpec& spec) 
   }
   if (client.open->has_failed()) {
     return client.open->refusal() + "; OSTRAKA.ROLLBACK ends it";
+  }
+  if (walks_keys(spec.id)) {
+    return client.open->is_snapshot() && client.open->is_read_only()
+               ? std::string()
+               : "ERR '" + std::string(spec.name) +
+                     "' is not allowed after OSTRAKA.BEGIN, unless that is SNAPSHOT READONLY";
   }
   if (!fits_open(spec)) {
     return "ERR '" + std::string(spec.name) + "' is not allowed after OSTRAKA.BEGIN";

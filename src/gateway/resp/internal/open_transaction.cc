@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/operation.h"
 #include "codec/result_value.h"
+#include "codec/time_text.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/publishing.h"
 
@@ -18,7 +19,11 @@ OpenTransaction::OpenTransaction(std::unique_ptr<router::Transaction> transactio
 OpenTransaction::~OpenTransaction() { transaction_.reset(); }
 
 void OpenTransaction::submit(router::Call& call) {
-  OSTRAKA_ASSERT(call_ == nullptr && transaction_ != nullptr, "one call at a time, until it fails");
+  OSTRAKA_ASSERT(call_ == nullptr, "one call at a time");
+  if (has_failed()) {  // its time has run out between two calls of one command
+    call.complete(base::fail(base::ErrorCode::invalid_argument, refusal_));
+    return;
+  }
   call_ = &call;
   command = call.command;
   read_only = call.read_only;
@@ -34,12 +39,28 @@ void OpenTransaction::complete(const base::Result<base::ByteView>& results) {
   router::Call& call = *std::exchange(call_, nullptr);
   command = {};
   if (!results.has_value()) {
-    fail(error_reply(results.error(), Effect::read_only));
-  } else if (codec::is_only(call.command.view(), codec::OpCode::run_script)) {
+    const base::Error error = with_advice(results.error());
+    fail(error_reply(error, Effect::read_only));
+    call.complete(std::unexpected(error));
+    return;
+  }
+  if (codec::is_only(call.command.view(), codec::OpCode::run_script)) {
     complete_script(call, *results);
     return;
   }
   call.complete(results);
+}
+
+base::Error OpenTransaction::with_advice(base::Error error) const {
+  if (error.code == base::ErrorCode::past_is_gone && terms_.at.has_value()) {
+    error.context = codec::time_text(*terms_.at) +
+                    "; 'ostraka keyspace show NAME' tells from when on they are, and 'ostraka "
+                    "keyspace alter NAME --history 1h' keeps them from now on (NAME is 0 for "
+                    "databases 0 to 15)";
+  } else if (error.code == base::ErrorCode::clocks_differ) {
+    error.context = "run a time service on every node";
+  }
+  return error;
 }
 
 // Whoever renders its answer would publish what is attached to it.

@@ -12,6 +12,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,6 +24,8 @@ class OpenTransaction final : public router::Session, private router::Call {
  public:
   struct Terms {
     bool is_read_only = false;
+    bool is_snapshot = false;
+    std::optional<base::WallTime> at = {};
     base::Instant began;
     base::Duration time_max;
     std::size_t message_bytes_max = 0;
@@ -32,7 +35,6 @@ class OpenTransaction final : public router::Session, private router::Call {
   explicit OpenTransaction(std::string_view refusal) { fail(refusal); }
   ~OpenTransaction() override;
 
-  // Requires that it has not failed.
   void submit(router::Call& call) override;
   [[nodiscard]] std::size_t in_flight() const override { return call_ == nullptr ? 0 : 1; }
   // The next call is the commit.
@@ -45,6 +47,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   // The reply to everything from then on. It begins with the same word as the first error.
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
   [[nodiscard]] bool is_read_only() const { return terms_.is_read_only; }
+  [[nodiscard]] bool is_snapshot() const { return terms_.is_snapshot; }
 
   // `messages`: codec::append() of each. False: they are too many, and it has failed.
   [[nodiscard]] bool hold_back(base::ByteView messages);
@@ -57,6 +60,7 @@ class OpenTransaction final : public router::Session, private router::Call {
 
  private:
   void complete(const base::Result<base::ByteView>& results) override;
+  [[nodiscard]] base::Error with_advice(base::Error error) const;
   void complete_script(router::Call& call, base::ByteView results);
 
   Terms terms_;

@@ -1,0 +1,20 @@
+// `--history` of a keyspace: the flag, and how it is shown.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace ostraka::cli {
+
+void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms);
+
+// `keyspace`: as a server describes it. "1h", "off".
+[[nodiscard]] std::string history_cell(const nlohmann::ordered_json& keyspace);
+// On a line: for how long, from when on, and whether all shards have it.
+void print_history(const nlohmann::ordered_json& keyspace);
+
+}  // namespace ostraka::cli
