@@ -69,11 +69,17 @@ set(scenario_names
     s27_sealed
     s27_full_disks
     s27_mixed
+    s27_past
     s27_paused
     s27_pipelines
+    s27_read_times
     s27_reserve
+    s27_snapshots
     s2_vote_damaged
     s2_vote_power
+    s31_clocks
+    s31_fixed_moments
+    s31_refusals
     s32_controllers
     s32_full_target
     s32_given_up
@@ -156,6 +162,7 @@ ostraka_module(
     internal/append_workload.cc
     internal/bank_workload.cc
     internal/bulk_workload.cc
+    internal/chain_workload.cc
     internal/compound_faults.cc
     internal/element_workload.cc
     internal/expiry_workload.cc
@@ -164,6 +171,8 @@ ostraka_module(
     internal/lesson_record.cc
     internal/lesson_stage.cc
     internal/log_damage.cc
+    internal/moment_workload.cc
+    internal/past_workload.cc
     internal/pipeline_workload.cc
     internal/group_workload.cc
     internal/queue_workload.cc
@@ -218,6 +227,7 @@ ostraka_module(
     internal/append_workload.h
     internal/bank_workload.h
     internal/bulk_workload.h
+    internal/chain_workload.h
     internal/client_workload.h
     internal/compound_faults.h
     internal/element_workload.h
@@ -228,6 +238,8 @@ ostraka_module(
     internal/lesson_record.h
     internal/lesson_stage.h
     internal/log_damage.h
+    internal/moment_workload.h
+    internal/past_workload.h
     internal/pipeline_workload.h
     internal/group_workload.h
     internal/queue_workload.h

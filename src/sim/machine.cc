@@ -11,6 +11,7 @@ namespace ostraka::sim {
 namespace {
 
 constexpr std::size_t kLogLinesMax = 2000;
+constexpr base::Duration kAskLimit = base::Duration::seconds(5);
 
 class SimLog final : public node::Log {
  public:
@@ -70,6 +71,7 @@ struct Machine::Process final : node::NodeListener {
   NoProcessInfo info;
   std::unique_ptr<port::Interpreter> interpreter = script::make_lua_interpreter();
   std::unique_ptr<node::Node> node;
+  std::unique_ptr<router::Caller> caller;
 };
 
 Machine::Machine(sim_ports::SimScheduler& scheduler, sim_ports::SimFabric& fabric, std::string name,
@@ -134,6 +136,34 @@ void Machine::wipe() {
 void Machine::spoil() {
   rot_->spoiled = true;
   rot_->found = is_running();
+}
+
+void Machine::ask(codec::CommandBuilder command, router::Caller::OnResults on_results) {
+  const auto answer = [&scheduler = scheduler_,
+                       waiting =
+                           std::make_shared<router::Caller::OnResults>(std::move(on_results))](
+                          base::Instant at, base::Result<std::string> results) {
+    scheduler.schedule(at, sim_ports::OwnerId{}, [waiting, kept = std::move(results)] {
+      if (*waiting) {
+        std::exchange(*waiting, nullptr)(kept);
+      }
+    });
+  };
+  if (!is_running() || !process_->ready) {
+    answer(scheduler_.now(), base::fail(base::ErrorCode::shutting_down));
+    return;
+  }
+  answer(scheduler_.now() + kAskLimit + base::Duration::seconds(1),
+         base::fail(base::ErrorCode::unknown_outcome));
+  process_->executor.post([this, answer, asked = std::move(command)]() mutable {
+    if (process_->caller == nullptr) {
+      process_->caller = std::make_unique<router::Caller>(process_->executor, *node()->router());
+    }
+    process_->caller->ask(std::move(asked), local_now() + kAskLimit,
+                          [this, answer](const base::Result<std::string>& results) {
+                            answer(scheduler_.now(), results);
+                          });
+  });
 }
 
 node::Node* Machine::node() { return is_running() ? process_->node.get() : nullptr; }

@@ -3,6 +3,7 @@
 
 #include "base/prng.h"
 #include "node/node.h"
+#include "router/caller.h"
 #include "sim_ports/sim_disk.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_network.h"
@@ -44,6 +45,10 @@ class Machine {
   // Stored data is damaged from now on, until it is replaced. A running process meets it at once,
   // as by a merge; one that starts later, when it reads.
   void spoil();
+
+  // A command that no gateway has, by the node's router. When the process is not there, or dies,
+  // the answer is an error; it comes in an event of the world.
+  void ask(codec::CommandBuilder command, router::Caller::OnResults on_results);
 
   [[nodiscard]] bool is_running() const { return process_ != nullptr; }
   [[nodiscard]] node::Node* node();

@@ -1,6 +1,7 @@
 #include "sim/pieces.h"
 
 #include "codec/position.h"
+#include "codec/transaction.h"
 #include "sim/world.h"
 
 #include <fmt/format.h>
@@ -11,6 +12,20 @@
 #include <vector>
 
 namespace ostraka::sim {
+namespace {
+
+// The record of an abort stays until its transaction's deadline, which a wrong clock may have set.
+bool has_only_far_aborts(const kv::Unfinished& left, base::Instant now) {
+  const std::int64_t far_ms = sim_ports::SimClock().wall(now).as_milliseconds() + 600'000;
+  return left.lapsed.empty() && left.staged.empty() && left.committed.empty() &&
+         !left.aborted.empty() &&
+         std::ranges::all_of(left.aborted, [far_ms](const std::string& encoded) {
+           const auto name = codec::decode_name(encoded);
+           return name.has_value() && name->deadline_ms > far_ms;
+         });
+}
+
+}  // namespace
 
 std::optional<ShardWatch::Copy> Pieces::copy_at(const Observer::Piece& piece,
                                                 const Observer::Clocks& clocks) {
@@ -141,7 +156,8 @@ std::string Pieces::left_by_transactions() {
       if (shard != model::kHomeShard && !watch_.held().contains(shard)) {
         continue;  // its neighbour has taken all of it, and the copy is only not deleted yet
       }
-      if (const kv::Unfinished left = unfinished(name, shard); left.is_anything_left) {
+      const kv::Unfinished left = unfinished(name, shard);
+      if (left.is_anything_left && !has_only_far_aborts(left, world_.now())) {
         return fmt::format(
             "shard {} on {} has {} that claim keys, {} staged or sealed, and records of {} commits "
             "and {} aborts{}",

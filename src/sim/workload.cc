@@ -3,10 +3,13 @@
 #include "sim/internal/append_workload.h"
 #include "sim/internal/bank_workload.h"
 #include "sim/internal/bulk_workload.h"
+#include "sim/internal/chain_workload.h"
 #include "sim/internal/element_workload.h"
 #include "sim/internal/expiry_workload.h"
 #include "sim/internal/flood_workload.h"
 #include "sim/internal/group_workload.h"
+#include "sim/internal/moment_workload.h"
+#include "sim/internal/past_workload.h"
 #include "sim/internal/pipeline_workload.h"
 #include "sim/internal/queue_workload.h"
 #include "sim/internal/recorded_workload.h"
@@ -133,19 +136,46 @@ internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
   options.databases = std::move(databases);
   options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
   options.is_strict = take_number(rest, "strict", 0) != 0;
+  options.start_ms = take_number(rest, "start_ms", 0);
+  options.clocks_differ = take_number(rest, "clocks_differ", 0) != 0;
   return options;
+}
+
+internal::SpreadOptions with_snapshots(internal::SpreadOptions options, Parameters& rest) {
+  options.uses_snapshots = take_number(rest, "snapshots", 0) != 0;
+  return options;
+}
+
+std::unique_ptr<Workload> make_of_past(World& world, const std::string& name, Parameters& rest) {
+  if (name == "pasts") {
+    const internal::PastOptions past{.kept_ms = take_number(rest, "kept_ms", 3'600'000),
+                                     .flush_one_in = take_count(rest, "flush_one_in", 0)};
+    return std::make_unique<internal::PastWorkload>(
+        world, spread_options(rest, 4, take_databases(rest)), past);
+  }
+  if (name == "moments") {
+    const std::int64_t ahead_ms_max = take_number(rest, "ahead_ms", 20'000);
+    return std::make_unique<internal::MomentWorkload>(
+        world, spread_options(rest, 5, take_databases(rest)), ahead_ms_max);
+  }
+  if (name == "chain") {
+    return std::make_unique<internal::ChainWorkload>(world,
+                                                     spread_options(rest, 5, take_databases(rest)));
+  }
+  return nullptr;
 }
 
 std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& name,
                                                Parameters& rest) {
   if (name == "bank") {
-    return std::make_unique<internal::BankWorkload>(world,
-                                                    spread_options(rest, 20, take_databases(rest)));
+    return std::make_unique<internal::BankWorkload>(
+        world, with_snapshots(spread_options(rest, 20, take_databases(rest)), rest));
   }
   if (name == "appends") {
     const std::uint32_t scripts_percent = take_count(rest, "scripts_percent", 0);
     return std::make_unique<internal::AppendWorkload>(
-        world, spread_options(rest, 6, take_databases(rest)), scripts_percent);
+        world, with_snapshots(spread_options(rest, 6, take_databases(rest)), rest),
+        scripts_percent);
   }
   if (name == "twins") {
     const std::uint32_t flush_one_in = take_count(rest, "flush_one_in", 0);
@@ -163,7 +193,7 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
     return std::make_unique<internal::RivalWorkload>(world, std::move(options), depth,
                                                      flush_one_in);
   }
-  return nullptr;
+  return make_of_past(world, name, rest);
 }
 
 std::unique_ptr<Workload> make_known(World& world, const std::string& name, Parameters& rest) {

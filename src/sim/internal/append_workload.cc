@@ -79,7 +79,7 @@ std::optional<AppendWorkload::Command> AppendWorkload::script_of(
 }
 
 void AppendWorkload::act(std::size_t at) {
-  if (prng_.chance(1, 6)) {
+  if (!options_.uses_snapshots && prng_.chance(1, 6)) {
     run_watching(at);
     return;
   }
@@ -89,7 +89,13 @@ void AppendWorkload::act(std::size_t at) {
     const std::size_t place = prng_.below(options_.keys);
     operations.push_back(only_reads || prng_.chance(1, 3) ? read_of(place) : append_to(place));
   }
-  run(at, std::move(operations));
+  const bool reads =
+      std::ranges::count(operations, check::Access::read, &check::MicroOperation::access) != 0;
+  if (options_.uses_snapshots && ((reads && operations.size() > 1) || prng_.chance(1, 2))) {
+    run_snapshot(at, std::move(operations));
+  } else {
+    run(at, std::move(operations));
+  }
 }
 
 void AppendWorkload::obey(std::size_t at, OrderKind kind) {
@@ -134,6 +140,18 @@ void AppendWorkload::run(std::size_t at, Operations operations) {
   } else {
     exec(at, commands, done);
   }
+}
+
+void AppendWorkload::run_snapshot(std::size_t at, Operations operations) {
+  const std::vector<Command> commands = commands_of(operations);
+  const std::size_t index = begin(at, std::move(operations));
+  exec_open(
+      at, {"SNAPSHOT"}, commands, [](const std::vector<Reply>&) { return std::vector<Command>(); },
+      [this, at, index](const Reply& reply) {
+        count_write(reply);
+        end(index, reply.outcome, reply.parts);
+        next(at);
+      });
 }
 
 void AppendWorkload::run_watching(std::size_t at) {
@@ -182,13 +200,15 @@ std::string AppendWorkload::judge() {
   for (const Key& list : lists_) {
     spelling.keys.push_back(list.name);
   }
-  const check::IsolationReport report =
-      check::check_isolation(check::Isolation::strict_serializable, history_, spelling);
+  const check::IsolationReport report = check::check_isolation(
+      options_.uses_snapshots ? check::Isolation::snapshot : check::Isolation::strict_serializable,
+      history_, spelling);
   if (report.verdict == check::Verdict::valid) {
     return SpreadWorkload::judge();
   }
-  return "I-X2: not strictly serializable: " + report.reason + "\n" +
-         check::explain(report, history_, spelling);
+  return (options_.uses_snapshots ? "I-X2: no snapshot isolation: "
+                                  : "I-X2: not strictly serializable: ") +
+         report.reason + "\n" + check::explain(report, history_, spelling);
 }
 
 }  // namespace ostraka::sim::internal

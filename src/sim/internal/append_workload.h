@@ -1,5 +1,6 @@
 // Transactions that append to lists and read them, beside plain commands on the same lists. All of
-// it together must be strictly serializable (check/transactions.h).
+// it together must be strictly serializable (check/transactions.h). With snapshots, whatever
+// reads beside doing something else is a transaction at SNAPSHOT, and that is the level.
 //
 // Orders: `write` appends to every list in one transaction, any other reads them. Threads: one.
 #pragma once
@@ -34,6 +35,7 @@ class AppendWorkload final : public SpreadWorkload {
   [[nodiscard]] std::optional<Command> script_of(const Operations& operations) const;
   // In MULTI or by a script; one alone is a plain command.
   void run(std::size_t at, Operations operations);
+  void run_snapshot(std::size_t at, Operations operations);
   // Only WATCH keeps what it has read as it was.
   void run_watching(std::size_t at);
   // Its place in the history, where its outcome is unknown until end().

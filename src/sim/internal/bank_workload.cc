@@ -19,7 +19,7 @@ std::int64_t balance_in(const Reply& reply) {
 
 void BankWorkload::act(std::size_t at) {
   if (prng_.chance(1, 4)) {
-    read_all(at);
+    options_.uses_snapshots ? audit_snapshot(at) : read_all(at);
   } else if (is_open_) {
     transfer(at);
   } else {
@@ -59,41 +59,62 @@ void BankWorkload::transfer(std::size_t at) {
          done);
     return;
   }
-  exec_watching(
-      at, {{from.database, {"GET", from.name}}, {to.database, {"GET", to.name}}},
-      [from, to, amount](const std::vector<Reply>& seen) {
-        return std::vector<Command>{
-            {from.database, {"SET", from.name, std::to_string(balance_in(seen[0]) - amount)}},
-            {to.database, {"SET", to.name, std::to_string(balance_in(seen[1]) + amount)}}};
-      },
-      done);
+  const std::vector<Command> looks{{from.database, {"GET", from.name}},
+                                   {to.database, {"GET", to.name}}};
+  const auto decide = [from, to, amount](const std::vector<Reply>& seen) {
+    return std::vector<Command>{
+        {from.database, {"SET", from.name, std::to_string(balance_in(seen[0]) - amount)}},
+        {to.database, {"SET", to.name, std::to_string(balance_in(seen[1]) + amount)}}};
+  };
+  if (options_.uses_snapshots && prng_.chance(1, 2)) {
+    exec_open(at, {"SNAPSHOT"}, looks, decide, done);
+  } else {
+    exec_watching(at, looks, decide, done);
+  }
 }
 
 void BankWorkload::read_all(std::size_t at) {
-  std::vector<Key> accounts;
-  accounts.reserve(options_.keys);
-  for (std::size_t place = 0; place < options_.keys; ++place) {
-    accounts.push_back(key_at(place));
-  }
-  get_all(at, accounts, [this, at, was_open = is_open_](const Reply& reply) {
-    std::int64_t total = 0;
-    std::string balances;
-    for (const Reply& account : reply.parts) {
-      total += balance_in(account);
-      balances += " " + (account.type == '_' ? "none" : account.text);
-    }
-    const bool is_before_all = !was_open && std::ranges::all_of(reply.parts, [](const Reply& each) {
-      return each.type == '_';
-    });
-    const std::int64_t all = kFirstBalance * options_.keys;
-    if (reply.outcome == Outcome::ok && !is_before_all) {
-      world_.mark("audit");
-      if (total != all) {
-        world_.fail(fmt::format("I-X1: an audit found {} of {}:{}", total, all, balances));
-      }
+  get_all(at, all_keys(), [this, at, was_open = is_open_](const Reply& reply) {
+    if (reply.outcome == Outcome::ok) {
+      check_total(reply.parts, was_open);
     }
     next(at);
   });
+}
+
+// One account after the other, and judged before the commit.
+void BankWorkload::audit_snapshot(std::size_t at) {
+  std::vector<Command> looks;
+  for (const Key& key : all_keys()) {
+    looks.push_back({key.database, {"GET", key.name}});
+  }
+  const auto first = static_cast<std::ptrdiff_t>(prng_.below(looks.size()));
+  std::ranges::rotate(looks, looks.begin() + first);
+  exec_open(
+      at, {"SNAPSHOT", "READONLY"}, looks,
+      [this, was_open = is_open_](const std::vector<Reply>& seen) {
+        world_.mark("snapshot_audit");
+        check_total(seen, was_open);
+        return std::vector<Command>();
+      },
+      [this, at](const Reply&) { next(at); });
+}
+
+void BankWorkload::check_total(const std::vector<Reply>& accounts, bool was_open) {
+  if (!was_open &&
+      std::ranges::all_of(accounts, [](const Reply& each) { return each.type == '_'; })) {
+    return;
+  }
+  std::int64_t total = 0;
+  std::string balances;
+  for (const Reply& account : accounts) {
+    total += balance_in(account);
+    balances += " " + (account.type == '_' ? "none" : account.text);
+  }
+  world_.mark("audit");
+  if (const std::int64_t all = kFirstBalance * options_.keys; total != all) {
+    world_.fail(fmt::format("I-X1: an audit found {} of {}:{}", total, all, balances));
+  }
 }
 
 }  // namespace ostraka::sim::internal

@@ -13,12 +13,12 @@ constexpr base::Duration kWrittenWithin = base::Duration::seconds(4);
 
 // No fault excuses these.
 bool is_refused_for_good(const Reply& reply) {
-  // The time of a script also passes while it waits for a shard.
-  if (reply.text.starts_with("ERR the script was ended, and nothing of it was done")) {
-    return false;
-  }
   return reply.text.starts_with("ERR") || reply.text.starts_with("CROSSSLOT") ||
          reply.text.starts_with("EXECABORT") || reply.text.starts_with("WRONGTYPE");
+}
+
+bool is_about_time(const Reply& reply) {
+  return reply.text.contains("are not kept") || reply.text.contains("has not come yet");
 }
 
 OrderState order_state_after(Outcome outcome) {
@@ -38,11 +38,19 @@ SpreadWorkload::SpreadWorkload(World& world, std::string kind, SpreadOptions opt
     lanes_[i].client =
         std::make_unique<Client>(world, key_of_its_own(std::to_string(i + 1)), prng_.next());
   }
+  for (const std::uint32_t database : options_.databases) {
+    keyspaces_[database] = world.pieces().keyspace(database).value_or(model::KeyspaceId());
+  }
 }
 
 void SpreadWorkload::start() {
   for (std::size_t i = 0; i < options_.clients; ++i) {
-    next(i);
+    if (options_.start_ms == 0) {
+      next(i);
+    } else {
+      client(i).executor().run_at(world_.now() + base::Duration::milliseconds(options_.start_ms),
+                                  [this, i] { next(i); });
+    }
   }
 }
 
@@ -87,6 +95,15 @@ SpreadWorkload::Key SpreadWorkload::key_at(std::size_t place, const std::string&
   return {.database = options_.databases[place % options_.databases.size()],
           .name = fmt::format("register{}.{}{}", place * 10 / options_.keys,
                               key_of_its_own(std::to_string(place)), suffix)};
+}
+
+std::vector<SpreadWorkload::Key> SpreadWorkload::all_keys() const {
+  std::vector<Key> keys;
+  keys.reserve(options_.keys);
+  for (std::size_t place = 0; place < options_.keys; ++place) {
+    keys.push_back(key_at(place));
+  }
+  return keys;
 }
 
 std::size_t SpreadWorkload::other_than(std::size_t place) {
@@ -144,26 +161,37 @@ void SpreadWorkload::when_ready(std::size_t at, port::Closure then) {
 void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
                           Client::OnReply then) {
   ++open_;
-  client(at).send(
-      words, [this, at, name = words.front(), go = std::move(then)](const Reply& reply) mutable {
-        --open_;
-        const bool may_fail = !options_.is_strict && !is_final_ && !is_refused_for_good(reply);
-        if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {
-          world_.fail(key_of_its_own(
-              fmt::format(": {} ended with '{}'{}", name, reply.text, world_.pieces().picture())));
-        }
-        for (const Reply& part : reply.parts) {
-          if (part.outcome != Outcome::ok) {
-            world_.fail(key_of_its_own(fmt::format(": a part of {} is '{}'", name, part.text)));
-          }
-        }
-        if (at == options_.clients) {
-          last_of_ordered_ = order_state_after(reply.outcome);
-        }
-        if (go) {
-          go(reply);
-        }
-      });
+  client(at).send(words, [this, at, name = words.front(),
+                          go = std::move(then)](const Reply& reply) mutable {
+    --open_;
+    if (reply.outcome != Outcome::ok) {
+      world_.note(key_of_its_own(fmt::format("{}: {} ended with {}", at + 1, name, reply.text)));
+    }
+    const bool is_of_clocks = reply.text.contains("the clocks of two shards");
+    if (is_of_clocks) {
+      world_.mark("clocks_differ");
+    }
+    const bool may_fail =
+        (is_of_clocks ? options_.clocks_differ
+                      : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
+        (lanes_[at].reads_past && is_about_time(reply)) ||
+        (options_.uses_snapshots && !is_final_ && reply.text.contains("was in the way"));
+    if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {
+      world_.fail(key_of_its_own(
+          fmt::format(": {} ended with '{}'{}", name, reply.text, world_.pieces().picture())));
+    }
+    for (const Reply& part : reply.parts) {
+      if (part.outcome != Outcome::ok) {
+        world_.fail(key_of_its_own(fmt::format(": a part of {} is '{}'", name, part.text)));
+      }
+    }
+    if (at == options_.clients) {
+      last_of_ordered_ = order_state_after(reply.outcome);
+    }
+    if (go) {
+      go(reply);
+    }
+  });
 }
 
 bool SpreadWorkload::select(std::size_t at, std::uint32_t database) {
@@ -253,6 +281,66 @@ void SpreadWorkload::exec_watching(std::size_t at, const std::vector<Command>& l
       watching->then(Reply{.outcome = Outcome::failed, .type = '-', .text = "it was not sent"});
     });
   }
+}
+
+void SpreadWorkload::exec_open(std::size_t at, std::vector<std::string> terms,
+                               const std::vector<Command>& looks, Decide decide,
+                               Client::OnReply then) {
+  struct Open {
+    Decide decide;
+    Client::OnReply then;
+    std::vector<Reply> seen = {};
+  };
+  const auto open = std::make_shared<Open>(std::move(decide), std::move(then));
+  const std::uint32_t first = looks.front().database;
+  const auto end = [this, at, open, first] {
+    const auto failed = std::ranges::find_if(
+        open->seen, [](const Reply& reply) { return reply.outcome != Outcome::ok; });
+    if (failed != open->seen.end()) {
+      if (is_connected(at)) {
+        send(at, {"OSTRAKA.ROLLBACK"}, {});
+        lanes_[at].selected = first;
+      }
+      open->then(Reply{.outcome = Outcome::failed, .type = '-', .text = failed->text});
+      return;
+    }
+    for (const Command& command : open->decide(open->seen)) {
+      ask(at, command, [](const Reply&) {});
+    }
+    ask(at, {first, {"OSTRAKA.COMMIT"}}, [open](Reply reply) {
+      reply.parts = std::move(open->seen);
+      open->then(reply);
+    });
+  };
+  lanes_[at].reads_past = terms.front() == "AT";
+  terms.insert(terms.begin(), "OSTRAKA.BEGIN");
+  ask(at, {first, std::move(terms)}, [](const Reply&) {});
+  for (const Command& look : looks) {
+    ask(at, look, [open, end, count = looks.size()](const Reply& reply) {
+      open->seen.push_back(reply);
+      if (open->seen.size() == count) {
+        end();
+      }
+    });
+  }
+}
+
+void SpreadWorkload::ask_router(codec::CommandBuilder command, router::Caller::OnResults then) {
+  ++open_;
+  world_.machine(world_.names()[prng_.below(world_.names().size())])
+      .ask(std::move(command),
+           [this, go = std::move(then)](const base::Result<std::string>& results) mutable {
+             --open_;
+             go(results);
+           });
+}
+
+model::KeyspaceId SpreadWorkload::keyspace_of(const Key& key) const {
+  return keyspaces_.at(key.database);
+}
+
+std::int64_t SpreadWorkload::true_ms() const {
+  return sim_ports::SimClock().wall(world_.now()).as_milliseconds();
 }
 
 }  // namespace ostraka::sim::internal

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -20,7 +21,10 @@ struct SpreadOptions {
   std::uint32_t keys = 6;
   std::vector<std::uint32_t> databases = {0};  // which have the keys in turn
   std::int64_t think_ms_max = 20;
-  bool is_strict = false;  // there are no faults: no command may end in an error
+  std::int64_t start_ms = 0;   // until then only c1 does anything
+  bool is_strict = false;      // there are no faults: no command may end in an error
+  bool clocks_differ = false;  // except in one that says so
+  bool uses_snapshots = false;
 };
 
 class SpreadWorkload : public ClientWorkload {
@@ -55,6 +59,7 @@ class SpreadWorkload : public ClientWorkload {
 
   // Places 0 to `keys` − 1 are spread evenly between the keys of `registers`, where scenarios cut.
   [[nodiscard]] Key key_at(std::size_t place, const std::string& suffix = {}) const;
+  [[nodiscard]] std::vector<Key> all_keys() const;
   // Another place than this one.
   [[nodiscard]] std::size_t other_than(std::size_t place);
 
@@ -69,9 +74,20 @@ class SpreadWorkload : public ClientWorkload {
   using Decide = std::move_only_function<std::vector<Command>(const std::vector<Reply>&)>;
   void exec_watching(std::size_t at, const std::vector<Command>& looks, Decide decide,
                      Client::OnReply then);
+  // OSTRAKA.BEGIN with these words, `looks`, and what `decide` makes of their replies, committed.
+  // The reply is that of the first one to fail, or that of the commit with a part for each look.
+  void exec_open(std::size_t at, std::vector<std::string> terms, const std::vector<Command>& looks,
+                 Decide decide, Client::OnReply then);
   // Of a write of several keys.
   void count_write(const Reply& reply);
   void next(std::size_t at);
+
+  // Of any node, past its gateway.
+  void ask_router(codec::CommandBuilder command, router::Caller::OnResults then);
+  // Of the key, for such a command.
+  [[nodiscard]] model::KeyspaceId keyspace_of(const Key& key) const;
+  // By a clock that is right.
+  [[nodiscard]] std::int64_t true_ms() const;
 
   // By the connection on which its operation began.
   [[nodiscard]] bool is_connected(std::size_t at) const;
@@ -85,6 +101,7 @@ class SpreadWorkload : public ClientWorkload {
     std::unique_ptr<Client> client;
     std::optional<std::uint64_t> connection;  // whose node knows all databases
     std::uint32_t selected = 0;
+    bool reads_past = false;  // its workload judges what is said of the time
   };
 
   void when_ready(std::size_t at, port::Closure then);
@@ -93,6 +110,7 @@ class SpreadWorkload : public ClientWorkload {
   void send(std::size_t at, const std::vector<std::string>& words, Client::OnReply then);
 
   std::vector<Lane> lanes_;  // the last one is c1
+  std::map<std::uint32_t, model::KeyspaceId> keyspaces_;
   std::string ordered_node_;
   OrderState order_state_ = OrderState::none;
   OrderState last_of_ordered_ = OrderState::none;
