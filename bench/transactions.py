@@ -4,6 +4,7 @@ machine that does nothing else.
 
   apart   MSET and MGET of two keys in two shards against two keys in one, and MGET over ten
   bank    64 clients move money between 20 accounts in 5 shards
+  past    what history costs a SET; writers beside readers of ten shards at each level
 """
 import argparse
 import random
@@ -11,6 +12,7 @@ import selectors
 import socket
 import statistics
 import sys
+import threading
 import time
 from dataclasses import dataclass
 from typing import Any
@@ -21,6 +23,7 @@ import shards
 
 ACCOUNTS = [f"{letter}:account" for letter in "abcdefghijklmnopqrst"]
 CLIENTS = 64
+TEN_SHARDS = "abcdefghij"
 REPLY_LINES = 6  # of MULTI, two commands, and the array of EXEC
 
 
@@ -97,7 +100,96 @@ def bank(args: argparse.Namespace) -> None:
               f"{max(*waits_ms, waiting_ms):.1f}; a client made {min(counts)} to {max(counts)}")
 
 
-FIGURES = {figure.__name__: figure for figure in (apart, bank)}
+class Readers:
+    """Each reads one key of ten shards in a transaction, again and again. What a conflict makes it
+    repeat counts into its wait."""
+
+    def __init__(self, ports: list[int], level: str) -> None:
+        self.request = (commands.encode("OSTRAKA.BEGIN", level, "READONLY") +
+                        commands.encode("MGET", *(f"{letter}:hot" for letter in TEN_SHARDS)) +
+                        commands.encode("OSTRAKA.COMMIT") + commands.encode("PING"))
+        self.waits_ms: list[float] = []
+        self.tries: list[bool] = []
+        self.ending = threading.Event()
+        self.threads = [threading.Thread(target=self.read, args=(port,)) for port in ports]
+        for thread in self.threads:
+            thread.start()
+
+    def read(self, port: int) -> None:
+        with socket.create_connection(("127.0.0.1", port), commands.PATIENCE_SECONDS) as connection:
+            connection.sendall(commands.encode("SELECT", shards.DATABASE))
+            commands.expect(connection, b"+OK\r\n")
+            began = time.monotonic()
+            while not self.ending.is_set():
+                connection.sendall(self.request)
+                reply = b""
+                while not reply.endswith(b"+PONG\r\n"):
+                    received = connection.recv(65536)
+                    if not received:
+                        raise ConnectionError("a node has closed the connection of a reader")
+                    reply += received
+                self.tries.append(reply.endswith(b"+OK\r\n+PONG\r\n"))
+                if reply.endswith(b"+OK\r\n+PONG\r\n"):
+                    self.waits_ms.append((time.monotonic() - began) * 1000)
+                    began = time.monotonic()
+
+    def end(self) -> None:
+        self.ending.set()
+        for thread in self.threads:
+            thread.join()
+
+
+def beside_readers(args: argparse.Namespace, system: Any) -> None:
+    """The writers set the very keys that are read."""
+    levels = ["", "SNAPSHOT", "SERIALIZABLE"]
+    rows: dict[str, list[tuple[float, float]]] = {level: [] for level in levels}
+    waits_ms: dict[str, list[float]] = {level: [] for level in levels}
+    tries = dict.fromkeys(levels, 0)
+    for number in range(args.rounds):
+        for level in levels[number % 3:] + levels[:number % 3]:
+            readers = Readers(system.ports if level else [], level)
+            loads = [shards.begin(system.ports, shards.DATABASE, "--duration", args.seconds,
+                                  "--clients", 2, "--command", f"SET {letter}:hot __value__")
+                     for letter in TEN_SHARDS]
+            try:
+                reports = [shards.end(load) for load in loads]
+            finally:
+                readers.end()
+            rows[level].append((sum(each["throughput"] for each in reports),
+                                max(each["p99_ms"] for each in reports)))
+            waits_ms[level] += readers.waits_ms
+            tries[level] += len(readers.tries)
+    print("20 writers of ten keys in ten shards, and three readers of all ten")
+    for level in levels:
+        rate, p99 = (statistics.median(column) for column in zip(*rows[level]))
+        waits = sorted(waits_ms[level])
+        read = f"; {len(waits):,} of {tries[level]:,} reads committed" if level else ""
+        if waits:
+            middle, high = waits[len(waits) // 2], waits[len(waits) * 99 // 100]
+            read += f", p50 {middle:.2f} ms, p99 {high:.2f} ms"
+        print(f"  {level or 'no readers'}: {rate:,.0f} SET/s, p99 {p99:.2f} ms{read}")
+
+
+def past(args: argparse.Namespace) -> None:
+    with shards.cluster(args) as system:
+        create(system, TEN_SHARDS[1:])
+        databases = {"off": shards.DATABASE + 1, "1h": shards.DATABASE + 2}
+        for history, database in databases.items():
+            reshape.Operator(system).order("keyspace", "create", f"history-{history}", "--db",
+                                           database, "--partition", "slots", "--shards", 3,
+                                           "--history", history, *shards.NEVER_CUT)
+        time.sleep(2)  # until each node has heard of them
+        for database in databases.values():
+            shards.end(shards.begin(system.ports, database, "--load", "--pipeline", 4))
+        for clients in (CLIENTS, 1):
+            shards.in_turn(args, f"SET, {clients} clients", {
+                f"history {history}": shards.way(args, system, system.ports[:1], database,
+                                                 "--clients", clients)
+                for history, database in databases.items()})
+        beside_readers(args, system)
+
+
+FIGURES = {figure.__name__: figure for figure in (apart, bank, past)}
 
 
 def main() -> None:
