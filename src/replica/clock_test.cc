@@ -81,6 +81,18 @@ TEST_F(ClockTest, AnAnswerMayTakeLongerThanTheNextQuestion) {
   EXPECT_TRUE(is_settled());
 }
 
+// The same comes of a former leader's entry that is applied while the answers are awaited.
+TEST_F(ClockTest, ALeaderThatNeedsNoAnswerAnyMoreDoesNotWaitForEver) {
+  answer(kOther, {});
+  world.replica->step_down();
+  world.clock().jump_wall(kSlow);
+  world.replica->campaign();
+  ASSERT_FALSE(is_settled());
+  world.clock().jump_wall(base::Duration() - kSlow);
+  world.run(base::Duration::milliseconds(100));
+  EXPECT_TRUE(is_settled());
+}
+
 TEST_F(ClockTest, AnAnswerFromLongAgoDoesNotCount) {
   const std::size_t first = world.peers.requests.size() - 1;
   world.run(base::Duration::seconds(3));

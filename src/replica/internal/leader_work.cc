@@ -71,6 +71,7 @@ void LeaderWork::tick() {
       count_clocks();
       ask_clocks();
     }
+    tell_ready();  // also without answers: an entry that was applied since may have told the time
     remove_expired();
     count_space();
   }
