@@ -2,6 +2,7 @@
 
 #include "cli/commands.h"
 #include "cli/internal/database_move.h"
+#include "cli/internal/keyspace_history.h"
 
 #include <fmt/format.h>
 
@@ -37,6 +38,10 @@ void print_definition(const Json& keyspace) {
              cell(keyspace, "partition"), cell(keyspace, "database"));
   if (keyspace.contains("move")) {
     fmt::print("{}\n", move_text(keyspace));
+  }
+  print_history(keyspace);
+  if (cell(keyspace, "partition") == "whole") {
+    return;
   }
   const std::string spread = list_text(keyspace.value("spread", Json::array()));
   const std::string leaders = cell(keyspace, "prefer_leader");
@@ -95,6 +100,7 @@ void KeyspaceChanges::declare_alter() {
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
   alter_->add_option("--split-ops", split_ops_,
                      "Or one that gets more reads and writes a second; 0 = never");
+  declare_history(*alter_, history_ms_);
   alter_->add_option("--reads", reads_, kReadsHelp);
   CLI::Option* const partition = alter_->add_option(
       "--partition", partition_,
@@ -109,6 +115,7 @@ void KeyspaceChanges::declare_alter() {
   alter_->add_option("--db", database_, "Cannot change while the keyspace is there");
   alter_->footer(
       "What is not named stays. Copies are added and removed a few at a time, while it serves.\n"
+      "Databases 0 to 15 have one history for all: ostraka keyspace alter 0 --history 1h\n"
       "A database that is cut or put back is copied while it serves; its clients wait for a "
       "moment\n"
       "at the end. Until then the --partition that it had takes the order back.\n"
@@ -138,6 +145,9 @@ int KeyspaceChanges::run() {
     return code;
   }
   print_definition(answer);
+  if (!answer.contains("shards")) {
+    return code;
+  }
   const Json shards = answer.value("shards", Json::array());
   fmt::print("{} {}, {}, {} reads and writes a second\n\n", shards.size(),
              shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),
@@ -159,6 +169,7 @@ int KeyspaceChanges::alter() {
   put("prefer_leader", prefer_leader_);
   put("split_bytes", split_bytes_);
   put("split_ops", split_ops_);
+  put("history_ms", history_ms_);
   put("reads", reads_);
   put("partition", partition_);
   put("database", database_);

@@ -53,6 +53,7 @@ Distribution::Distribution(const Parts& parts)
                .self = parts.self,
                .state = parts.state}),
       versions_(parts.store),
+      histories_({parts.executor, parts.store, router_, directory_}),
       orders_(parts.executor, parts.store),
       copy_answers_(parts.store, parts.self.node),
       recovery_({.executor = parts.executor,
@@ -92,6 +93,7 @@ Distribution::Distribution(const Parts& parts)
                  .orders = orders_,
                  .controller = controller_,
                  .recovery = recovery_}),
+      history_requests_({parts.executor, parts.store, router_, directory_, requests_}),
       mover_({.executor = parts.executor, .router = router_, .directory = directory_, .log = log_}),
       cut_counts_(parts.executor, router_),
       moves_timer_(parts.executor.make_timer([this] { look_at_moves(); })),
@@ -104,7 +106,7 @@ void Distribution::begin(Admin& admin) {
       [this](const std::string& what, const std::string& body, Admin::OnReply on_reply) {
         const replica::Replica* home = parts_.store.find(model::kHomeShard);
         if (home->cluster_version() >= kNeeded) {
-          requests_.handle(what, body, std::move(on_reply));
+          history_requests_.handle(what, body, std::move(on_reply));
         } else {
           early_.push_back({what, body, std::move(on_reply), parts_.executor.now() + kEarlyLimit});
         }
@@ -155,6 +157,7 @@ void Distribution::on_report(model::NodeId from, base::ByteView body) {
 void Distribution::on_role(model::ShardId shard) {
   reports_.on_change(shard);
   versions_.on_role(shard);
+  histories_.on_role(shard);
 }
 
 void Distribution::on_split(model::ShardId shard, model::ShardId child) {
@@ -212,6 +215,7 @@ void Distribution::look() {
   if (version != routed_) {
     route();
   }
+  histories_.tick();
   // A node that has just entered has an empty copy at first.
   if (router_.ready() && home->applied().value() != 0) {
     router_.trust_map();
@@ -254,7 +258,7 @@ void Distribution::answer_early(bool may_begin) {
     Early early = std::move(early_[i]);
     early_.erase(early_.begin() + static_cast<std::ptrdiff_t>(i));
     if (may_begin) {
-      requests_.handle(early.what, early.body, std::move(early.on_reply));
+      history_requests_.handle(early.what, early.body, std::move(early.on_reply));
     } else {
       early.on_reply(base::fail(base::ErrorCode::unsupported,
                                 "keyspaces need cluster version 2: every node must run a program "
@@ -296,6 +300,7 @@ void Distribution::route() {
     return;
   }
   routed_ = read->version;
+  histories_.on_directory(read->directory);
   reports_.begin();
   reports_.keep_only(read->directory);
   expected_.clear();

@@ -11,6 +11,8 @@
 #include "node/internal/cut_counts.h"
 #include "node/internal/directory_access.h"
 #include "node/internal/frozen_shards.h"
+#include "node/internal/history_keeper.h"
+#include "node/internal/history_requests.h"
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/merger.h"
 #include "node/internal/mover.h"
@@ -105,6 +107,7 @@ class Distribution {
   DirectoryAccess directory_;
   CopyKeeper copies_;
   PieceVersions versions_;
+  HistoryKeeper histories_;
   ShardOrders orders_;
   CopyAnswers copy_answers_;
   ShardRecovery recovery_;
@@ -112,6 +115,7 @@ class Distribution {
   Controller controller_;
   FrozenShards frozen_;
   KeyspaceRequests requests_;
+  HistoryRequests history_requests_;
   Mover mover_;
   CutCounts cut_counts_;
   std::unique_ptr<port::Timer> moves_timer_;

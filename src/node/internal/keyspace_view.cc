@@ -96,7 +96,8 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
                   {"prefer_leader", keyspace.prefer_leader},
                   {"split_bytes", keyspace.split_bytes},
                   {"split_ops", keyspace.split_ops},
-                  {"reads", text_of(keyspace.reads)}};
+                  {"history_ms", keyspace.history_ms},
+{"reads", text_of(keyspace.reads)}};
   if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
     definition["move"] = view_of_move(keyspace, *progress);
   }
