@@ -31,10 +31,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
-    'keyspace create') words='--cacert --cert --db --endpoint --help --history --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
+    'keyspace create') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'keyspace alter') words='--as --cacert --cert --db --endpoint --help --json --key --name --no-wait --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
+    'keyspace alter') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --split-bytes --split-ops --spread --tls' ;;
     'shard') words='--help list merge move recover split transfer unpin' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
@@ -48,12 +48,7 @@ _ostraka() {
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls' ;;
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls' ;;
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --tls --values' ;;
-    'txn') words='--at --cacert --cert --db --endpoint --help --key --password --password-file --readonly --snapshot --tls' ;;
-    'backup') words='--help create list restore verify' ;;
-    'backup create') words='--cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --tls' ;;
-    'backup list') words='--help --json' ;;
-    'backup verify') words='--help --point' ;;
-    'backup restore') words='--at --cacert --cert --db --endpoint --help --http --key --keyspace --password --password-file --point --spool --tls' ;;
+    'txn') words='--cacert --cert --db --endpoint --help --key --password --password-file --readonly --tls' ;;
     'import') words='--cacert --cert --endpoint --finish --follow --help --key --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls' ;;
     'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --tls' ;;
     'bench') words='--backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;

@@ -142,12 +142,10 @@ int KeyspaceChanges::run() {
   }
   if (cell(answer, "partition") == "whole") {
     fmt::print("{}\n", database_line(answer));
+    print_history(answer);
     return code;
   }
   print_definition(answer);
-  if (!answer.contains("shards")) {
-    return code;
-  }
   const Json shards = answer.value("shards", Json::array());
   fmt::print("{} {}, {}, {} reads and writes a second\n\n", shards.size(),
              shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),

@@ -97,7 +97,7 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
                   {"split_bytes", keyspace.split_bytes},
                   {"split_ops", keyspace.split_ops},
                   {"history_ms", keyspace.history_ms},
-{"reads", text_of(keyspace.reads)}};
+                  {"reads", text_of(keyspace.reads)}};
   if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
     definition["move"] = view_of_move(keyspace, *progress);
   }
