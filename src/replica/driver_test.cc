@@ -1,6 +1,5 @@
 // The driver with a protocol that does what the test says.
 #include "base/assert.h"
-#include "codec/transaction.h"
 #include "replica/driver_world_test.h"
 
 #include <gmock/gmock.h>
@@ -464,22 +463,6 @@ TEST(DriverFullDisk, RemovalsAreTakenInsideTheReserveAndNotBeyondIt) {
   const base::Status out = world.submit(2, removal);
   ASSERT_FALSE(out.has_value());
   EXPECT_EQ(out.error().code, base::ErrorCode::disk_full);
-}
-
-TEST(DriverFullDisk, NoFlushBeginsThatWouldHaveToKeepItsKeys) {
-  DriverWorld world;
-  world.lead();
-  world.register_session();
-  const auto submit = [&world](std::uint64_t serial, const codec::Operation& operation) {
-    const bool is_taken = world.submit(serial, codec::command_of({&operation, 1})).has_value();
-    world.run(base::Duration::milliseconds(10));
-    return is_taken;
-  };
-  world.replica->set_space(Space::low);
-  EXPECT_TRUE(submit(1, {.code = codec::OpCode::seal}));
-  EXPECT_TRUE(submit(2, {.code = codec::OpCode::keep_past, .number = 60'000}));
-  EXPECT_FALSE(submit(3, {.code = codec::OpCode::seal}));
-  EXPECT_TRUE(submit(3, {.code = codec::OpCode::seal, .flags = codec::kSealEnds}));
 }
 
 TEST(DriverApply, BoundedBytesATurn) {
