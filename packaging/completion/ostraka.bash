@@ -12,7 +12,7 @@ _ostraka() {
     --log-level) COMPREPLY=($(compgen -W 'debug info warning error off' -- "$current")); return ;;
   esac
   case $path in
-    '') words='--help --version bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
+    '') words='--help --version backup bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
     'server') words='--aclfile --advertise --cache-mb --client-memory-mb --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --log-io --log-level --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-tls --requirepass --requirepass-file --scrub-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
@@ -31,10 +31,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
-    'keyspace create') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
+    'keyspace create') words='--cacert --cert --db --endpoint --help --history --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'keyspace alter') words='--cacert --cert --db --endpoint --help --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --split-bytes --split-ops --spread --tls' ;;
+    'keyspace alter') words='--as --cacert --cert --db --endpoint --help --history --json --key --name --no-wait --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
     'shard') words='--help list merge move recover split transfer unpin' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
@@ -48,7 +48,12 @@ _ostraka() {
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls' ;;
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls' ;;
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --tls --values' ;;
-    'txn') words='--cacert --cert --db --endpoint --help --key --password --password-file --readonly --tls' ;;
+    'txn') words='--at --cacert --cert --db --endpoint --help --key --password --password-file --readonly --snapshot --tls' ;;
+    'backup') words='--help create list restore verify' ;;
+    'backup create') words='--cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --tls' ;;
+    'backup list') words='--help --json' ;;
+    'backup verify') words='--help --point' ;;
+    'backup restore') words='--at --cacert --cert --db --endpoint --help --http --key --keyspace --password --password-file --point --spool --tls' ;;
     'import') words='--cacert --cert --endpoint --finish --follow --help --key --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls' ;;
     'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --tls' ;;
     'bench') words='--backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;

@@ -143,11 +143,6 @@ class Creation {
       Part& part = point_.parts[i];
       part.since = holds[i].from == 0 ? point_.moment
                                       : std::min(std::max(fixed[i].since, from), point_.moment);
-      // Where a database may have been cut since, only the home shard knows when.
-      if (part.keyspace.database < kHomeDatabases &&
-          (before == nullptr || before->find(part.keyspace.id) == nullptr)) {
-        part.since = std::max(part.since, point_.parts.front().since);
-      }
     }
     OSTRAKA_TRY(renew());
     OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
@@ -212,7 +207,7 @@ class Creation {
                     .keep_lease = [this] { return keep_lease(); }};
     OSTRAKA_ASSIGN(writing.last_file, remove_unlisted());
     for (Place& place = *point_.unfinished; place.part < point_.parts.size();
-         place = {.part = place.part + 1}) {
+         place = {.part = place.part + 1, .saved_ms = place.saved_ms}) {
       OSTRAKA_TRY(fill_part(writing));
     }
     point_.unfinished.reset();
@@ -228,7 +223,9 @@ class Creation {
       kinds.emplace_back(writing, static_cast<codec::RowKind>(kind));
     }
     do {
-      if (unsaved_bytes_ >= options_.file_bytes) {
+      // By time, too: it goes on only within a lease of the last time.
+      if (unsaved_bytes_ >= options_.file_bytes ||
+          watcher_.now_ms() - place.saved_ms > options_.lease_ms / 2) {
         for (KindWriter& kind : kinds) {
           OSTRAKA_TRY(kind.end_file());
         }

@@ -324,7 +324,7 @@ TEST_F(Points, WindowsReachBackToThePointBeforeWhereThereIsAPolicy) {
   for (model::KeyspaceRecord& keyspace : cluster_.now.keyspaces) {
     keyspace.history_ms = 3'600'000;
   }
-  EXPECT_THAT(windows(), ElementsAre(0, 70, 0));  // nobody knows since when database 3 is cut
+  EXPECT_THAT(windows(), ElementsAre(0, 70, 70));
   EXPECT_THAT(windows(), ElementsAre(0, 60, 60));
   cluster_.history_ms = 1;
   cluster_.now.keyspaces.back().phase = model::CutPhase::filling;

@@ -86,7 +86,7 @@ class KeyspaceCommand final : public Command {
     if (list_->parsed()) {
       return show_list(endpoint_, "keyspaces",
                        {"name", "database", "partition", "replicas", "shards", "led", "operations",
-                        "spread", "prefer_leader", "history", "moving"});
+                        "spread", "prefer_leader", "moving", "history"});
     }
     if (changes_.parsed()) {
       return changes_.run();

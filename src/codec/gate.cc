@@ -31,8 +31,10 @@ bool is_gate_state(std::int64_t number) {
 
 std::string set_gate_command(model::KeyspaceId keyspace, base::ByteView position,
                              const GateOrder& order) {
-  std::string attempt;
-  base::Writer(attempt).varint(order.attempt);
+  std::string rest;
+  base::Writer writer(rest);
+  writer.varint(order.attempt);
+  writer.i64(order.moment);
   const Operation operation{.code = OpCode::set_gate,
                             .keyspace = keyspace,
                             .flags = static_cast<std::uint32_t>(order.state),
@@ -40,13 +42,14 @@ std::string set_gate_command(model::KeyspaceId keyspace, base::ByteView position
                             .number2 = static_cast<std::int64_t>(order.round),
                             .deadline_ms = order.log_time_ms,
                             .key = position,
-                            .value = attempt};
+                            .value = rest};
   return command_of({&operation, 1});
 }
 
 std::optional<GateOrder> read_gate_order(const Operation& set_gate) {
   base::Reader in(set_gate.value);
   const std::uint64_t attempt = in.varint();
+  const std::int64_t moment = in.i64();
   if (!in.finished() || !is_gate_state(set_gate.flags) || set_gate.number < 0 ||
       set_gate.number2 < 0) {
     return std::nullopt;
@@ -55,31 +58,34 @@ std::optional<GateOrder> read_gate_order(const Operation& set_gate) {
                    .epoch = static_cast<std::uint64_t>(set_gate.number),
                    .attempt = attempt,
                    .round = static_cast<std::uint64_t>(set_gate.number2),
-                   .log_time_ms = set_gate.deadline_ms};
+                   .log_time_ms = set_gate.deadline_ms,
+                   .moment = moment};
 }
 
 void write_gate_report(const GateReport& report, ResultWriter& out) {
-  out.array(6);
+  out.array(7);
   out.bytes(report.upper);
   out.integer(static_cast<std::int64_t>(report.state));
   out.integer(static_cast<std::int64_t>(report.round));
   out.integer(report.is_spoiled ? 1 : 0);
   out.integer(report.is_drained ? 1 : 0);
   out.integer(report.log_time_ms);
+  out.integer(report.moment);
 }
 
 std::optional<GateReport> read_gate_report(base::ByteView result) {
-  const auto fields = fields_of<6>(result);
+  const auto fields = fields_of<7>(result);
   if (!fields.has_value() || !is_gate_state((*fields)[1].integer)) {
     return std::nullopt;
   }
-  const auto& [upper, state, round, spoiled, drained, time] = *fields;
+  const auto& [upper, state, round, spoiled, drained, time, moment] = *fields;
   return GateReport{.upper = std::string(upper.bytes),
                     .state = static_cast<GateState>(state.integer),
                     .round = static_cast<std::uint64_t>(round.integer),
                     .is_spoiled = spoiled.integer != 0,
                     .is_drained = drained.integer != 0,
-                    .log_time_ms = time.integer};
+                    .log_time_ms = time.integer,
+                    .moment = moment.integer};
 }
 
 std::string pieces_of_command(model::KeyspaceId keyspace, base::ByteView position,

@@ -27,10 +27,13 @@ enum class GateState : std::uint8_t {
 
 struct GateOrder {
   GateState state = GateState::open;
-  std::uint64_t epoch = 0;       // of the mover: who has a lower one is not heard any more
-  std::uint64_t attempt = 0;     // with another one, marks and pieces so far count for nothing
-  std::uint64_t round = 0;       // into which writes are marked from now on, unless a later one is
+  std::uint64_t epoch = 0;    // of the mover: who has a lower one is not heard any more
+  std::uint64_t attempt = 0;  // with another one, marks and pieces so far count for nothing
+  // Into which writes are marked from now on, unless a later one is. Of a gate that fills: 1 when
+  // it has been sent pieces of this attempt.
+  std::uint64_t round = 0;
   std::int64_t log_time_ms = 0;  // of the source when it was closed
+  std::int64_t moment = 0;       // the same
 };
 // The command.
 [[nodiscard]] std::string set_gate_command(model::KeyspaceId keyspace, base::ByteView position,
@@ -42,8 +45,10 @@ struct GateReport {
   GateState state = GateState::open;
   std::uint64_t round = 0;
   bool is_spoiled = false;  // something has happened that marks do not tell
-  bool is_drained = false;  // no transaction needs the shard any more
+  // No transaction needs the shard any more; of one that is leaving: none is overdue.
+  bool is_drained = false;
   std::int64_t log_time_ms = 0;
+  std::int64_t moment = 0;
 };
 void write_gate_report(const GateReport& report, ResultWriter& out);
 // None when the result is something else: nil says that a later mover has been there.

@@ -23,7 +23,8 @@ class GateStates : public ::testing::Test {
   GateStates() { shard_.define({.keyspace = kGated, .lower = {}, .upper = {}}); }
 
   static codec::GateOrder order(GateState state, std::uint64_t round = 1) {
-    return {.state = state, .epoch = 5, .attempt = 5, .round = round};
+    return {
+        .state = state, .epoch = 5, .attempt = 5, .round = state == GateState::filling ? 0 : round};
   }
   static std::optional<CopiedPage> page_of(const GatedPlace& from, std::uint64_t pass) {
     return read_page(from, {.epoch = 5, .pass = pass, .bytes = 10'000});
@@ -95,6 +96,49 @@ TEST_F(GateStates, IsNotDrainedWhileOthersMayAskForACommit) {
   EXPECT_THAT(cut_.set(order(GateState::closed)), HasSubstr("2, 1, 0, 0,"));
   EXPECT_EQ(cut_.run({.code = OpCode::forget, .key = "k", .value = id_}), "ok");
   EXPECT_THAT(cut_.set(order(GateState::closed)), HasSubstr("2, 1, 0, 1,"));
+}
+
+TEST_F(GateStates, OneThatLeavesTellsOfTransactionsOnlyWhenTheyAreOverdue) {
+  const std::string name = name_at(kSpace, "");
+  shard_.run({{.code = OpCode::stage, .keyspace = kGated, .key2 = name},
+              {.code = OpCode::set, .keyspace = kGated, .key = "k"}});
+  EXPECT_THAT(cut_.set(order(GateState::leaving)), HasSubstr("1, 1, 0, 1,"));
+  shard_.advance_time(codec::kClaimLeaseMs + 1);
+  EXPECT_THAT(cut_.set(order(GateState::leaving)), HasSubstr("1, 1, 0, 0,"));
+}
+
+TEST_F(GateStates, ATargetThatDoesNotKnowTheAttemptWhosePiecesItWasSentIsSpoiled) {
+  EXPECT_THAT(cut_.set({.state = GateState::filling, .epoch = 5, .attempt = 5, .round = 1}),
+              HasSubstr("4, 0, 1, 1,"));
+  EXPECT_THAT(cut_.set({.state = GateState::filling, .epoch = 6, .attempt = 6}),
+              HasSubstr("4, 0, 0, 1,"));
+  EXPECT_THAT(cut_.set({.state = GateState::filling, .epoch = 6, .attempt = 6, .round = 1}),
+              HasSubstr("4, 0, 0, 1,"));
+}
+
+TEST_F(GateStates, TheTargetOpensBehindTheMomentOfTheSource) {
+  ASSERT_THAT(cut_.run({.code = OpCode::keep_past, .flags = codec::kPastPolicy, .number = 60'000}),
+              HasSubstr("60000"));
+  cut_.expect_set(order(GateState::filling));
+  codec::GateOrder open = order(GateState::open);
+  open.moment = 1'005'000'000;
+  cut_.expect_set(open);
+  EXPECT_THAT(shard_.read({.code = OpCode::past_status, .keyspace = kGated}),
+              HasSubstr("1005000001, 1005000001,"));
+}
+
+TEST_F(GateStates, ExpiredKeysOfADatabaseThatMovesHideNoOthers) {
+  for (int i = 0; i < 10; ++i) {
+    const std::string key = std::to_string(i);
+    home_.run({.code = OpCode::set_for, .keyspace = kSpace, .deadline_ms = 1, .key = key});
+  }
+  home_.run({.code = OpCode::set_for, .keyspace = kBeside, .deadline_ms = 2, .key = "beside"});
+  at_home_.expect_set(order(GateState::closed));
+  std::string commands;
+  for (int look = 0; look < 3; ++look) {
+    commands += home_.machine().expired_command(base::WallTime::from_milliseconds(2'000'000), 1);
+  }
+  EXPECT_THAT(commands, HasSubstr("beside"));
 }
 
 TEST_F(GateStates, AMoverOfThePastChangesNothing) {

@@ -7,7 +7,7 @@ import json
 import subprocess
 import sys
 
-from harness import Cluster, RedisError, binary, wait_until
+from harness import Cluster, binary, wait_until
 
 RANGES, SLOTS = 17, 18
 
@@ -133,9 +133,8 @@ def flushall_spares_keyspaces_that_are_not_selected(client):
 
     assert left_by_flushall(0) == [0, 2, 2]
     assert left_by_flushall(RANGES) == [0, 0, 2]
-    for words in (("FLUSHALL",), ("FLUSHDB",), ("KEYS", "*"), ("DBSIZE",), ("RANDOMKEY",)):
-        refusal = client.pipeline([("MULTI",), words, ("EXEC",)])[-1]
-        assert isinstance(refusal, RedisError) and words[0].lower() in str(refusal), refusal
+    assert client.pipeline([("MULTI",), ("DBSIZE",), ("FLUSHALL",), ("SET", "k", 1), ("DBSIZE",),
+                            ("EXEC",)])[-1] == [2, "OK", "OK", 1]
     assert str(client.pipeline([("SWAPDB", 0, SLOTS)])[0]).startswith("ERR SWAPDB")
 
 

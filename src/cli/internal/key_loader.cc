@@ -38,6 +38,12 @@ constexpr std::size_t kAppendedBytes = std::size_t{16} << 20;
 constexpr std::string_view kAppendOnce =
     "local n=redis.call('STRLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
     "if n==b then redis.call('APPEND',KEYS[1],ARGV[2]) end return 1";
+// And of the entries of a stream, each behind the number of its words. Sent one by one, an entry
+// that was refused could not follow the next one any more.
+constexpr std::string_view kAddOnce =
+    "local n=redis.call('XLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
+    "local i=2 while n==b and i<=#ARGV do local m=tonumber(ARGV[i]) "
+    "redis.call('XADD',KEYS[1],unpack(ARGV,i+1,i+m)) i=i+m+1 end return 1";
 
 }  // namespace
 
@@ -84,10 +90,29 @@ class KeyLoader::Pieces final : public rdb::Visitor {
     const std::string id = codec::text_of(entry.id);
     std::vector<std::string_view> words = {"XADD", piece_.key, id};
     words.insert(words.end(), entry.fields.begin(), entry.fields.end());
-    push_words(words, "ERR The ID specified in XADD is equal or smaller");
+    std::size_t bytes = 0;
+    for (const std::string_view word : words) {
+      bytes += word.size();
+    }
+    if (words.size() > kPieceItems || bytes > kPieceBytes) {  // too much for a script
+      finish();
+      push_words(words, "ERR The ID specified in XADD is equal or smaller");
+      items_ +=
+          std::ranges::max(words, {}, &std::string_view::size).size() > kWordBytesMax ? 0U : 1U;
+      finish();
+      return;
+    }
+    words_.push_back(std::to_string(words.size() - 2));
+    words_.insert(words_.end(), words.begin() + 2, words.end());
+    ++entries_;
+    bytes_ += bytes;
+    if (words_.size() >= kPieceItems || bytes_ >= kPieceBytes) {
+      flush();
+    }
   }
 
   void on_stream(rdb::StreamState state) override {
+    finish();
     push({"XSETID", piece_.key, codec::text_of(state.last), "ENTRIESADDED",
           std::to_string(state.added), "MAXDELETEDID", codec::text_of(state.removed)});
     for (const rdb::StreamGroup& group : state.groups) {
@@ -110,13 +135,15 @@ class KeyLoader::Pieces final : public rdb::Visitor {
       return;
     }
     const std::string before = std::to_string(items_);
-    items_ += words_.size();
-    std::vector<std::string_view> words = {"EVAL", kPushOnce, "1", piece_.key, before};
+    const bool is_stream = type_ == codec::DataType::stream;
+    items_ += is_stream ? std::exchange(entries_, 0) : words_.size();
+    std::vector<std::string_view> words = {"EVAL", is_stream ? kAddOnce : kPushOnce, "1",
+                                           piece_.key, before};
     const std::string deadline = std::to_string(deadline_ms_);
     const std::string fields = std::to_string(words_.size() / 2);
     if (deadline_ms_ != 0) {
       words = {"HSETEX", piece_.key, "PXAT", deadline, "FIELDS", fields};
-    } else if (type_ != codec::DataType::list) {
+    } else if (type_ != codec::DataType::list && !is_stream) {
       words = {type_ == codec::DataType::set    ? "SADD"
                : type_ == codec::DataType::hash ? "HSET"
                                                 : "ZADD",
@@ -131,6 +158,13 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   [[nodiscard]] const base::Status& status() const { return status_; }
 
  private:
+  // What follows cannot overtake anything.
+  void finish() {
+    flush();
+    if (status_.has_value()) {
+      status_ = loader_.finish();
+    }
+  }
   void push_words(const std::vector<std::string_view>& words, std::string_view done_already = {}) {
     if (std::ranges::any_of(words, [](auto word) { return word.size() > kWordBytesMax; })) {
       loader_.on_refused_(piece_.key, std::string(kWordTooLong));
@@ -155,6 +189,7 @@ class KeyLoader::Pieces final : public rdb::Visitor {
   std::vector<std::string> words_;
   std::size_t bytes_ = 0;
   std::uint64_t items_ = 0;       // in front of these
+  std::uint64_t entries_ = 0;     // among these, of a stream
   std::int64_t deadline_ms_ = 0;  // of these, if they are fields
   base::Status status_;
 };
@@ -320,7 +355,8 @@ std::size_t KeyLoader::lose(const base::Error& error) {
 
 KeyLoader::Outcome KeyLoader::judge(const Request& request, const Reply& reply) {
   const bool has_gap = reply.kind == Reply::Kind::integer && reply.integer == 0 &&
-                       (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce));
+                       (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce) ||
+                        request.bytes.contains(kAddOnce));
   if (has_gap || (reply.is_error() && is_passing(reply.text))) {
     last_problem_ = has_gap ? "pieces of a value are missing" : reply.text;
     return Outcome::again;

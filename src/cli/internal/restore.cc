@@ -90,7 +90,7 @@ class Restore {
       if (key.kind == Reply::Kind::nil) {
         continue;
       }
-      if (!goes_on) {
+      if (!goes_on || database > done_.first) {  // the note stands in front of its first key
         return base::fail(
             base::ErrorCode::already_exists,
             fmt::format(
@@ -205,12 +205,19 @@ class Restore {
       OSTRAKA_ASSIGN(own, open(restored.keyspace, moment_));
       OSTRAKA_TRY(client_.call({"PING"}, database));  // until the node has heard of it
     }
+    // Reading the files, and the databases in front of it, may have taken long.
+    OSTRAKA_ASSIGN(const Reply some, client_.call({"RANDOMKEY"}, database));
+    if (some.kind != Reply::Kind::nil && !with_keys_.contains(database)) {
+      return base::fail(base::ErrorCode::already_exists,
+                        fmt::format("database {} has got keys meanwhile", database));
+    }
     std::uint64_t keys = 0;
     std::uint64_t unnoted = kBytesBetweenNotes;
     WholeKeys whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
       const bool is_written = with_keys_.contains(database) && Reached(database, keys) < done_;
       const bool has_expired = key.expires_ms.has_value() && *key.expires_ms <= now_ms();
-      if (!is_written && !has_expired) {
+      // The run before may have left a part of it, which has no deadline yet.
+      if (!is_written && (!has_expired || with_keys_.contains(database))) {
         if (unnoted >= kBytesBetweenNotes) {
           OSTRAKA_TRY(write_note(database, keys));
           unnoted = 0;

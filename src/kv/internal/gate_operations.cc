@@ -1,9 +1,11 @@
 // set_gate: which state of a gate follows which, and what happens on the way.
 #include "codec/gate.h"
+#include "codec/transaction.h"
 #include "kv/internal/gate_pieces.h"
 #include "kv/internal/operations.h"
 
 #include <algorithm>
+#include <limits>
 
 namespace ostraka::kv {
 namespace {
@@ -22,15 +24,20 @@ GateState state_behind(const Gate& gate, const codec::GateOrder& order) {
 
 // The record of a commit would go with the keyspace, while another shard may still ask for it.
 // Those of the home shard stay where they are.
-bool is_drained(const ShardState& state) {
+// Only what is from before the log time `until_ms` counts.
+bool is_drained(const ShardState& state, std::int64_t until_ms) {
   const Claims& claims = state.claims;
+  const auto is_staged = [until_ms](const KeyClaim& claim) {
+    return claim.is_staged() && claim.heard_ms < until_ms;
+  };
   return !state.extent.bounds().has_value() ||
-         (!claims.seal().has_value() &&
+         (!(claims.seal().has_value() && is_staged(*claims.seal())) &&
           std::ranges::none_of(
               claims.queues(),
-              [](const auto& row) { return row.second.value.front().is_staged(); }) &&
-          std::ranges::none_of(claims.decisions(),
-                               [](const auto& row) { return row.second.value.is_committed; }));
+              [&](const auto& row) { return is_staged(row.second.value.front()); }) &&
+          std::ranges::none_of(claims.decisions(), [until_ms](const auto& row) {
+            return row.second.value.is_committed && row.second.value.taken_ms < until_ms;
+          }));
 }
 
 // Of a gate that marks. Who begins a round has ended the pass over the last but one.
@@ -51,6 +58,8 @@ void open_filled(ShardState& state, const codec::GateOrder& order) {
   state.applied.log_time =
       std::max(state.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
   state.begin_moment();
+  state.past.reach(Past::bounded(order.moment) + 1);  // behind the transactions that it holds
+  state.write_at(state.past.now());
   state.past.begin_anew();  // pieces leave no former rows
   state.note_removals();
   state.awaited.note_all();
@@ -80,10 +89,12 @@ base::Status Operations::set_gate(const Operation& operation, Writer& out) {
     return {};
   }
   const bool is_anew = before.attempt != order->attempt;
+  // As a copy that went on by force without ever having heard of the attempt.
+  const bool has_lost_pieces = order->state == GateState::filling && order->round != 0;
   Gate gate{.state = state_behind(before, *order),
             .epoch = order->epoch,
             .attempt = order->attempt,
-            .is_spoiled = before.is_spoiled && !is_anew};
+            .is_spoiled = is_anew ? has_lost_pieces : before.is_spoiled};
   if (gate.marks()) {
     begin_round(state_, keyspace, before, *order, gate);
   } else if (before.marks()) {
@@ -99,13 +110,18 @@ base::Status Operations::set_gate(const Operation& operation, Writer& out) {
     open_filled(state_, *order);
   }
   state_.gates.set(keyspace, gate);
+  const std::int64_t log_time_ms = state_.applied.log_time.as_milliseconds();
+  const std::int64_t drained_until_ms = gate.state == GateState::leaving
+                                            ? log_time_ms - codec::kClaimLeaseMs
+                                            : std::numeric_limits<std::int64_t>::max();
   const auto& bounds = state_.extent.bounds();
   codec::write_gate_report({.upper = bounds.has_value() ? bounds->upper : std::string(),
                             .state = gate.state,
                             .round = gate.round,
                             .is_spoiled = state_.gates.is_spoiled(keyspace, gate),
-                            .is_drained = is_drained(state_),
-                            .log_time_ms = state_.applied.log_time.as_milliseconds()},
+                            .is_drained = is_drained(state_, drained_until_ms),
+                            .log_time_ms = log_time_ms,
+                            .moment = state_.past.now()},
                            out);
   return {};
 }

@@ -118,9 +118,9 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
   }
   const std::size_t examined_max = max * kStalePerKey;
   std::vector<DueKey> due;
-  const auto it = walk_index(front_);
-  for (std::size_t examined = 0; it->valid() && due.size() < max && examined < examined_max;
-       it->next()) {
+  const auto it = walk_index(std::max(front_, std::exchange(passed_over_, {})));
+  std::size_t examined = 0;
+  for (; it->valid() && due.size() < max && examined < examined_max; it->next()) {
     OSTRAKA_ASSIGN(const std::int64_t deadline, deadline_at(*it));
     if (deadline > now.as_milliseconds()) {
       break;
@@ -145,6 +145,9 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
                    .loses_fields = ending == Ending::fields});
   }
   OSTRAKA_TRY(it->status());
+  if (due.empty() && examined >= examined_max && it->valid()) {
+    passed_over_ = it->key();
+  }
   OSTRAKA_TRY(write());
   return due.empty() ? std::string() : removal_of(due, max * kFieldsPerKey);
 }

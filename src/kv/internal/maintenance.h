@@ -33,6 +33,7 @@ class Maintenance {
     batch_ = state_.engine.new_batch();
     sweep_from_.clear();
     front_.clear();
+    passed_over_.clear();
     elements_.reset();
     past_.reset();
   }
@@ -68,6 +69,9 @@ class Maintenance {
   // The engine has no entry of the index in front of it. Keys that expire or get a new deadline
   // leave marks there by the million, which each look from the beginning would pass again.
   std::string front_;
+  // Where the next look for expired keys begins, when the last one met none that may go: those of a
+  // database that moves would else hide all others.
+  std::string passed_over_;
   std::string record_;
 };
 

@@ -113,7 +113,8 @@ void MoverRun::set_gates(model::KeyspaceId keyspace, codec::GateState state, std
                                                                   .epoch = progress_.epoch,
                                                                   .attempt = progress_.attempt,
                                                                   .round = round,
-                                                                  .log_time_ms = source_time_ms_},
+                                                                  .log_time_ms = source_time_ms_,
+                                                                  .moment = source_moment_},
                                                         .then = std::move(then)});
   walk->add({});
   for (const model::ShardRecord& shard : parts_.router.map().shards(keyspace)) {
@@ -145,6 +146,7 @@ void MoverRun::on_gate(const std::shared_ptr<GateWalk>& walk, const std::string&
   all.are_drained = all.are_drained && report->is_drained;
   all.round = std::max(all.round, report->round);
   all.log_time_ms = std::max(all.log_time_ms, report->log_time_ms);
+  all.moment = std::max(all.moment, report->moment);
   walk->add(report->upper);
   --walk->open_calls;
   walk_gates(walk);

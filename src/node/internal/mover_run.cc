@@ -50,7 +50,10 @@ void MoverRun::go_on() {
 void MoverRun::fence() {
   set_gates(source(), GateState::leaving, 1, [this](const Gates& from) {
     source_time_ms_ = from.log_time_ms;
-    set_gates(target(), GateState::filling, 0, [this, from](const Gates& to) {
+    source_moment_ = from.moment;
+    const bool has_begun = from.round > 1 || !progress_.position.empty() ||
+                           !progress_.cursor.empty() || progress_.pass > 0;
+    set_gates(target(), GateState::filling, has_begun ? 1 : 0, [this, from](const Gates& to) {
       if (to.is_any_open) {
         open_target();
         return;
@@ -75,6 +78,8 @@ void MoverRun::fence() {
 void MoverRun::begin_pass() {
   set_gates(source(), GateState::leaving, progress_.pass + 1, [this](const Gates& from) {
     source_time_ms_ = from.log_time_ms;
+    source_moment_ = from.moment;
+    is_anything_overdue_ = !from.are_drained;
     from.is_any_spoiled ? begin_anew() : read_page();
   });
 }
@@ -106,7 +111,7 @@ void MoverRun::on_page(const std::shared_ptr<Page>& page) {
 
 void MoverRun::end_pass() {
   if (is_last_pass_) {
-    open_target();
+    check_target([this] { open_target(); });
     return;
   }
   const std::uint64_t bytes = std::exchange(pass_bytes_, 0);
@@ -114,17 +119,29 @@ void MoverRun::end_pass() {
   vain_passes_ += earlier != 0 && bytes > earlier / 4 * 3 ? 1 : 0;
   ++progress_.pass;
   const base::Instant now = parts_.executor.now();
-  if (is_switching(phase_)) {
-    after(switching_since_ + kGatewaysHold - now, [this] { close(); });
-  } else if (bytes > kSmallPassBytes && vain_passes_ < kVainPassesMax) {
+  if (bytes > kSmallPassBytes && vain_passes_ < kVainPassesMax) {
     begin_pass();
+  } else if (is_switching(phase_)) {
+    after(switching_since_ + kGatewaysHold - now, [this] { close(); });
+  } else if (is_anything_overdue_) {
+    // Closed, the database would serve nobody until the other shard of that transaction is back.
+    after(kProgressEvery, [this] { write(Writing::progress, [this] { begin_pass(); }); });
   } else {
-    phase_ = goes_home(phase_) ? CutPhase::handing_back : CutPhase::taking_over;
-    write(Writing::progress, [this] {
-      switching_since_ = parts_.executor.now();
-      begin_pass();
+    check_target([this] {
+      phase_ = goes_home(phase_) ? CutPhase::handing_back : CutPhase::taking_over;
+      write(Writing::progress, [this] {
+        switching_since_ = parts_.executor.now();
+        begin_pass();
+      });
     });
   }
+}
+
+// A shard that has been recovered by force meanwhile may lack pieces that no mark asks for again.
+void MoverRun::check_target(Then then) {
+  set_gates(target(), GateState::filling, 1, [this, next = std::move(then)](const Gates& to) {
+    to.is_any_spoiled ? begin_anew() : next();
+  });
 }
 
 // Once all shards are closed and drained nothing changes in them any more.
@@ -168,8 +185,7 @@ void MoverRun::take_back() {
 
 // By the next run, whose epoch names the attempt.
 void MoverRun::begin_anew() {
-  tell(goes_home(phase_) ? "it was emptied meanwhile, the copy begins again"
-                         : "it was emptied or swapped meanwhile, the copy begins again");
+  tell("it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
   has_copied_ = true;
   progress_ = {.epoch = progress_.epoch};
   write(Writing::progress, [this] { has_ended_ = true; });

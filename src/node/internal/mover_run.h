@@ -55,6 +55,7 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
     bool are_drained = true;
     std::uint64_t round = 0;       // the highest
     std::int64_t log_time_ms = 0;  // the same
+    std::int64_t moment = 0;       // the same
   };
   struct GateWalk;
   struct Page;
@@ -65,6 +66,8 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
   void begin_pass();
   void on_page(const std::shared_ptr<Page>& page);
   void end_pass();
+  // Goes on if the target has all that it was sent.
+  void check_target(Then then);
   void close();
   void open_target();
   void vacate_home();
@@ -99,6 +102,8 @@ class MoverRun : public std::enable_shared_from_this<MoverRun> {
   base::Instant written_at_;
   base::Instant switching_since_;
   std::int64_t source_time_ms_ = 0;
+  std::int64_t source_moment_ = 0;
+  bool is_anything_overdue_ = false;  // in the source, when the pass began
   std::uint64_t pass_bytes_ = 0;
   std::uint64_t earlier_pass_bytes_ = 0;
   unsigned vain_passes_ = 0;  // that were not much smaller than the one before
