@@ -185,7 +185,9 @@ void MoverRun::take_back() {
 
 // By the next run, whose epoch names the attempt.
 void MoverRun::begin_anew() {
-  tell("it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
+  tell(goes_home(phase_)
+           ? "it was emptied meanwhile, or a shard recovered: the copy begins again"
+           : "it was emptied or swapped meanwhile, or a shard recovered: the copy begins again");
   has_copied_ = true;
   progress_ = {.epoch = progress_.epoch};
   write(Writing::progress, [this] { has_ended_ = true; });
