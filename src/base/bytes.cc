@@ -34,6 +34,9 @@ void Writer::varint(std::uint64_t v) {
 }
 
 std::uint64_t Reader::varint() {
+  if (!in_.empty() && (in_.front() & 0x80) == 0) [[likely]] {
+    return u8();
+  }
   std::uint64_t value = 0;
   for (unsigned shift = 0; shift < 64; shift += 7) {
     const std::uint8_t byte = u8();

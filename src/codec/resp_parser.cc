@@ -4,6 +4,7 @@
 #include "codec/resp_number.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 namespace ostraka::codec {
@@ -87,6 +88,24 @@ bool read_single_quoted(base::ByteView line, std::size_t& i, std::string& out) {
     ++i;
   }
   return false;
+}
+
+struct UsualLength {
+  std::int64_t length = 0;
+  std::size_t line_bytes = 0;  // 0: the line is not whole, or of another form
+};
+
+// Of a line that begins with a mark and has a few digits: one pass, without a search for its end.
+UsualLength usual_length(base::ByteView bytes) {
+  constexpr std::size_t kDigitsMax = 8;
+  std::int64_t length = 0;
+  std::size_t at = 1;
+  for (; at <= kDigitsMax && at < bytes.size() && bytes[at] >= '0' && bytes[at] <= '9'; ++at) {
+    length = (length * 10) + (bytes[at] - '0');
+  }
+  const bool is_usual = at > 1 && bytes[1] != '0' && at + 1 < bytes.size() && bytes[at] == '\r' &&
+                        bytes[at + 1] == '\n';
+  return {.length = length, .line_bytes = is_usual ? at + 2 : 0};
 }
 
 }  // namespace
@@ -212,15 +231,22 @@ RespRequestParser::Step RespRequestParser::parse_bulk_header(base::ByteView byte
   if (position_ < bytes.size() && bytes[position_] != '$') {
     return fail(std::string("expected '$', got '") + bytes[position_] + "'");
   }
-  base::ByteView line;
-  const Step step = take_line(bytes, "too big bulk count string", line);
-  if (step != Step::go_on) {
-    return step;
+  std::optional<std::int64_t> length;
+  if (const UsualLength usual = usual_length(bytes.substr(position_));
+      usual.line_bytes != 0 && usual.line_bytes <= limits_->line_bytes_max) [[likely]] {
+    length = usual.length;
+    position_ += usual.line_bytes;
+    scanned_ = 0;
+  } else {
+    base::ByteView line;
+    const Step step = take_line(bytes, "too big bulk count string", line);
+    if (step != Step::go_on) {
+      return step;
+    }
+    if (line.ends_with('\r')) {
+      length = parse_resp_integer(line.substr(1, line.size() - 2));
+    }
   }
-  if (!line.ends_with('\r')) {
-    return fail("invalid bulk length");
-  }
-  const auto length = parse_resp_integer(line.substr(1, line.size() - 2));
   if (!length || *length < 0 || std::cmp_greater(*length, limits_->bulk_bytes_max)) {
     return fail("invalid bulk length");
   }

@@ -54,8 +54,7 @@ class SeveralKeys(Workload):
         self.first = [[filler.encode(), key, *values()] for key in KEYS] + [
             [b"PFADD", key, *self.fields()] for key in COUNTED] + self.filling()[len(KEYS):]
         self.wanted = (FAMILIES[filler].split() * 3 + OF_ANY_TYPE.split() +
-                       not_compared(FAMILIES[filler]) * 6 +
-                       [filler, "multi", "exec", "exec", "keys", "dbsize"])
+                       not_compared(FAMILIES[filler]) * 6 + [filler, "multi", "exec", "exec"])
 
     def command(self) -> list[bytes]:
         self.favoured = self.wanted
