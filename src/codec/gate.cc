@@ -10,13 +10,13 @@ namespace {
 
 constexpr std::uint8_t kProgressFormat = 1;
 
-template <std::size_t kCount>
-std::optional<std::array<ResultValue, kCount>> fields_of(base::ByteView result) {
+template <std::size_t count>
+std::optional<std::array<ResultValue, count>> fields_of(base::ByteView result) {
   ResultReader reader(result);
   ResultValue head;
-  std::array<ResultValue, kCount> fields;
+  std::array<ResultValue, count> fields;
   bool fits = reader.take(head) && head.kind == ValueKind::array &&
-              head.integer == static_cast<std::int64_t>(kCount);
+              head.integer == static_cast<std::int64_t>(count);
   for (ResultValue& field : fields) {
     fits = fits && reader.take(field);
   }

@@ -6,15 +6,15 @@
 namespace ostraka::codec {
 namespace {
 
-template <std::size_t kCount>
-std::optional<std::array<ResultValue, kCount>> read_parts(base::ByteView result) {
+template <std::size_t count>
+std::optional<std::array<ResultValue, count>> read_parts(base::ByteView result) {
   ResultReader reader(result);
   ResultValue head;
   if (!reader.take(head) || head.kind != ValueKind::array ||
-      head.integer != static_cast<std::int64_t>(kCount)) {
+      head.integer != static_cast<std::int64_t>(count)) {
     return std::nullopt;
   }
-  std::array<ResultValue, kCount> parts;
+  std::array<ResultValue, count> parts;
   for (ResultValue& part : parts) {
     if (!reader.take(part)) {
       return std::nullopt;
