@@ -164,6 +164,7 @@ void read_order(base::Reader& in, model::OrderRecord& record) {
       state > static_cast<std::uint8_t>(model::OrderState::failed)) {
     in.mark_bad();
   }
+  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): it has a fixed type
   record.id.kind = static_cast<model::OrderKind>(kind);
   record.state = static_cast<model::OrderState>(state);
   record.from = read_id<model::NodeId>(in);

@@ -4,6 +4,7 @@
 #include "codec/operation.h"
 #include "codec/result_value.h"
 #include "codec/transaction.h"
+#include "model/shard.h"
 
 namespace ostraka::replica {
 namespace {

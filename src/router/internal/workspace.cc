@@ -217,6 +217,7 @@ void Workspace::on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcom
 base::Status Workspace::take(Look& look, std::vector<std::string>& results) {
   if (look.is_past_writes) {
     look.answers = std::move(results);
+    return {};
   }
   for (const Part& part : look.parts) {
     if (!part.asked_at.has_value()) {

@@ -129,6 +129,7 @@ void PastWorkload::read_at(std::size_t at, std::int64_t at_ms, Client::OnReply t
           return;
         }
         std::vector<std::string> found;
+        found.reserve(reply.parts.size());
         for (const Reply& part : reply.parts) {
           found.push_back(part.type == '*' ? fmt::format("{}", fmt::join(part.items, ","))
                                            : part.text);

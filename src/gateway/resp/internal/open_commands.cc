@@ -42,9 +42,9 @@ std::string read_begin(Arguments words, base::WallTime now, OpenTransaction::Ter
     } else if (equals_ignoring_case(words[i], "serializable")) {
       is_serializable = true;
     } else if (!equals_ignoring_case(words[i], "at") || terms.at.has_value() ||
-               ++i == words.size()) {
+               i + 1 == words.size()) {
       return std::string(text::kSyntax);
-    } else if (std::string refusal = read_at(words[i], now, terms); !refusal.empty()) {
+    } else if (std::string refusal = read_at(words[++i], now, terms); !refusal.empty()) {
       return refusal;
     }
   }
