@@ -8,6 +8,7 @@
 
 #include "base/time.h"
 #include "model/ids.h"
+#include "model/replication.h"
 #include "model/shard.h"
 
 #include <cstdint>
@@ -53,6 +54,7 @@ struct KeyspaceRecord {
   std::uint64_t history_ms = 0;  // for how long former values are kept
   CutPhase phase = CutPhase::serving;
   std::string progress = {};  // of that phase, as the controller writes it
+  Replication replication = {};
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 
