@@ -40,6 +40,7 @@ ostraka_module(
     internal/redis_flags.cc
     internal/redis_server.cc
     internal/refusals.cc
+    internal/replication_flags.cc
     internal/replication_source.cc
     internal/restore.cc
     internal/restore_keyspaces.cc
@@ -91,6 +92,7 @@ ostraka_module(
     internal/redis_flags.h
     internal/redis_server.h
     internal/refusals.h
+    internal/replication_flags.h
     internal/replication_source.h
     internal/restore.h
     internal/restore_keyspaces.h

@@ -3,6 +3,7 @@
 #include "cli/internal/admin_client.h"
 #include "cli/internal/keyspace_changes.h"
 #include "cli/internal/keyspace_history.h"
+#include "cli/internal/replication_flags.h"
 #include "cli/internal/shard_moves.h"
 #include "cli/internal/shard_recover.h"
 
@@ -43,6 +44,7 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
       rows.push_back(row);
       if (!endpoint.json && row.contains("history_ms")) {
         rows.back()["history"] = history_cell(row);
+        rows.back()["replication"] = replication_cell(row);
       }
     }
   }
@@ -85,8 +87,8 @@ class KeyspaceCommand final : public Command {
   int run() override {
     if (list_->parsed()) {
       return show_list(endpoint_, "keyspaces",
-                       {"name", "database", "partition", "replicas", "shards", "led", "operations",
-                        "spread", "prefer_leader", "moving", "history"});
+                       {"name", "database", "partition", "replication", "replicas", "shards", "led",
+                        "operations", "spread", "prefer_leader", "moving", "history"});
     }
     if (changes_.parsed()) {
       return changes_.run();
@@ -101,10 +103,11 @@ class KeyspaceCommand final : public Command {
     create_
         ->add_option("--partition", partition_,
                      "slots: 16,384 slots by CRC16 with {tags}, as Redis Cluster counts them; "
-                     "range: in the order of keys")
-        ->required()
+                     "range: in the order of keys (slots)")
         ->check(CLI::IsMember({"slots", "range"}));
-    create_->add_option("--replicas", replicas_, "Copies of each shard: 1, 3 or 5 (3)");
+    create_->add_option(
+        "--replicas", replicas_,
+        "Copies of each key: with consensus 1, 3 or 5, else up to 5 (3; primary-backup 2)");
     create_->add_option("--shards", shards_, "Slots: how many shards at first (two for each node)");
     create_->add_option("--split-at", split_at_, "Range: keys at which it is cut at first")
         ->delimiter(',');
@@ -120,11 +123,20 @@ class KeyspaceCommand final : public Command {
     create_->add_option("--prefer-leader", prefer_leader_, "LABEL=VALUE of nodes that lead");
     create_->add_option("--reads", reads_, kReadsHelp);
     declare_history(*create_, history_ms_);
-    create_->footer("Example: ostraka keyspace create sessions --db 18 --partition slots");
+    replication_.declare(*create_, "Replication");
+    create_->footer(
+        "'ostraka keyspace show' says what the choice promises.\nExamples:\n"
+        "  ostraka keyspace create sessions --db 18\n"
+        "  ostraka keyspace create audit --db 21 --replication primary-backup --mode availability\n"
+        "  ostraka keyspace create carts --db 23 --replication leaderless --read 2 --write 2");
   }
 
   int create() {
-    Json body{{"name", name_}, {"database", database_}, {"partition", partition_}};
+    Json body{{"name", name_}, {"database", database_}};
+    replication_.add_to(body);
+    if (!partition_.empty()) {
+      body["partition"] = partition_;
+    }
     if (replicas_ != 0) {
       body["replicas"] = replicas_;
     }
@@ -158,6 +170,9 @@ class KeyspaceCommand final : public Command {
             answer);
     if (code == kExitOk && endpoint_.json) {
       fmt::print("{}\n", answer.dump());
+    } else if (code == kExitOk && cell(answer, "partition") == "ring") {
+      fmt::print("{}: on a ring, copies of a key: {}; clients reach it by SELECT {}\n", name_,
+                 cell(answer, "replicas"), database_);
     } else if (code == kExitOk) {
       const std::string shards = cell(answer, "shards");
       const std::string copies = cell(answer, "replicas");
@@ -205,6 +220,7 @@ class KeyspaceCommand final : public Command {
   std::vector<std::string> spread_;
   std::string prefer_leader_;
   std::string reads_;
+  ReplicationFlags replication_;
   bool sure_ = false;
   KeyspaceChanges changes_;
   CLI::App* list_ = nullptr;

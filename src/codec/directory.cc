@@ -14,6 +14,8 @@ constexpr std::uint8_t kDirectoryFormat = 1;
 constexpr std::uint8_t kKeyspaceWithReads = 2;
 // The same, with a history or in a phase of cutting.
 constexpr std::uint8_t kKeyspaceWithHistory = 3;
+// The same, with another replication than consensus.
+constexpr std::uint8_t kKeyspaceWithReplication = 4;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
 constexpr std::size_t kHolderBytesMin = 1 + 8;
@@ -83,6 +85,51 @@ void read_holders(base::Reader& in, std::vector<model::Holder>& holders) {
   }
 }
 
+template <typename Choice>
+Choice read_choice_up_to(base::Reader& in, Choice last) {
+  const std::uint8_t number = in.u8();
+  if (number > static_cast<std::uint8_t>(last)) {
+    in.mark_bad();
+    return last;
+  }
+  return static_cast<Choice>(number);
+}
+
+void read_replication(base::Reader& in, model::Replication& replication) {
+  replication.kind = read_choice_up_to(in, model::ReplicationKind::leaderless);
+  replication.mode = read_choice_up_to(in, model::BackupMode::performance);
+  replication.synchronous = in.u8();
+  replication.alone_after_ms = in.u32();
+  replication.read_quorum = in.u8();
+  replication.write_quorum = in.u8();
+  replication.conflicts = read_choice_up_to(in, model::ConflictRule::last_writer_wins);
+  if (replication.kind == model::ReplicationKind::consensus) {
+    in.mark_bad();
+  }
+}
+
+void write_replication(const model::Replication& replication, base::Writer& writer) {
+  writer.u8(static_cast<std::uint8_t>(replication.kind));
+  writer.u8(static_cast<std::uint8_t>(replication.mode));
+  writer.u8(replication.synchronous);
+  writer.u32(replication.alone_after_ms);
+  writer.u8(replication.read_quorum);
+  writer.u8(replication.write_quorum);
+  writer.u8(static_cast<std::uint8_t>(replication.conflicts));
+}
+
+// The lowest one that says all, so that older members read as much as they can.
+std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.replication.kind != model::ReplicationKind::consensus) {
+    return kKeyspaceWithReplication;
+  }
+  if (record.history_ms != 0 || record.phase != model::CutPhase::serving ||
+      !record.progress.empty()) {
+    return kKeyspaceWithHistory;
+  }
+  return record.reads != model::ReadSpread::near ? kKeyspaceWithReads : kDirectoryFormat;
+}
+
 void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord& record) {
   record.id = read_id<model::KeyspaceId>(in);
   record.name = in.bytes();
@@ -102,7 +149,7 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     }
     record.reads = static_cast<model::ReadSpread>(reads);
   }
-  if (version == kKeyspaceWithHistory) {
+  if (version >= kKeyspaceWithHistory) {
     record.history_ms = in.varint();
     const std::uint8_t phase = in.u8();
     if (phase > static_cast<std::uint8_t>(model::CutPhase::handing_back)) {
@@ -110,6 +157,9 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     }
     record.phase = static_cast<model::CutPhase>(phase);
     record.progress = in.bytes();
+  }
+  if (version >= kKeyspaceWithReplication) {
+    read_replication(in, record.replication);
   }
 }
 
@@ -192,10 +242,8 @@ std::string directory_key(model::OrderId order) {
 std::string encode(const model::KeyspaceRecord& record) {
   std::string out;
   base::Writer writer(out);
-  const bool has_history = record.history_ms != 0 || record.phase != model::CutPhase::serving ||
-                           !record.progress.empty();
-  const bool has_reads = has_history || record.reads != model::ReadSpread::near;
-  writer.u8(has_history ? kKeyspaceWithHistory : has_reads ? kKeyspaceWithReads : kDirectoryFormat);
+  const std::uint8_t version = format_of_keyspace(record);
+  writer.u8(version);
   writer.varint(record.id.value());
   writer.bytes(record.name);
   writer.u32(record.database);
@@ -208,13 +256,16 @@ std::string encode(const model::KeyspaceRecord& record) {
   writer.bytes(record.prefer_leader);
   writer.varint(record.split_bytes);
   writer.varint(record.split_ops);
-  if (has_reads) {
+  if (version >= kKeyspaceWithReads) {
     writer.u8(static_cast<std::uint8_t>(record.reads));
   }
-  if (has_history) {
+  if (version >= kKeyspaceWithHistory) {
     writer.varint(record.history_ms);
     writer.u8(static_cast<std::uint8_t>(record.phase));
     writer.bytes(record.progress);
+  }
+  if (version >= kKeyspaceWithReplication) {
+    write_replication(record.replication, writer);
   }
   return out;
 }
@@ -284,6 +335,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   const bool is_known = version == kDirectoryFormat ||
                         (version == kKeyspaceWithReads && is_keyspace) ||
                         (version == kKeyspaceWithHistory && is_keyspace) ||
+                        (version == kKeyspaceWithReplication && is_keyspace) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");

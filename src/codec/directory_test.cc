@@ -109,6 +109,28 @@ TEST(Directory, OnlyAKeyspaceWhoseReadsAreSpreadNeedsTheLaterFormat) {
   EXPECT_EQ(encode(directory.keyspaces[1])[0], 2);
 }
 
+TEST(Directory, AnotherReplicationThanConsensusHasAFormatOfItsOwn) {
+  model::KeyspaceRecord record = sample().keyspaces[0];
+  record.replication = {.kind = model::ReplicationKind::leaderless,
+                        .mode = model::BackupMode::availability,
+                        .synchronous = 4,
+                        .alone_after_ms = 70'000,
+                        .read_quorum = 2,
+                        .write_quorum = 3,
+                        .conflicts = model::ConflictRule::last_writer_wins};
+  const std::string value = encode(record);
+  EXPECT_EQ(value[0], 4);
+  EXPECT_TRUE(value.ends_with(std::string("\3\1\4\x70\x11\1\0\2\3\1", 10)));
+  model::Directory read;
+  ASSERT_TRUE(decode_directory_record(directory_key(record.id), value, read).has_value());
+  EXPECT_EQ(read.keyspaces.front(), record);
+  for (const std::size_t from_end : {1U, 9U, 10U}) {  // the rule, the mode, the kind
+    std::string unknown = value;
+    unknown[unknown.size() - from_end] = 4;
+    EXPECT_FALSE(decode_directory_record(directory_key(record.id), unknown, read).has_value());
+  }
+}
+
 TEST(Directory, WhoKnowsItAsItWasReadsOnlyWhatHasChanged) {
   model::Directory known = sample();
   sort_directory(known);

@@ -27,6 +27,8 @@ inline constexpr ClusterVersion kClusterVersionTransactions{3};
 inline constexpr ClusterVersion kClusterVersionPast{3};
 // The first one in which databases 0 to 15 are cut.
 inline constexpr ClusterVersion kClusterVersionCutting{3};
+// The first one in which keyspaces are replicated other than by consensus.
+inline constexpr ClusterVersion kClusterVersionReplication{3};
 // The highest one that this program knows. Version 2 brought the entry that raises the version,
 // larger entries and frames, and shards; version 3 what is named above.
 inline constexpr ClusterVersion kClusterVersionNewest{3};

@@ -45,7 +45,7 @@ struct KeyspaceRecord {
   std::string name;            // for people, unique
   std::uint32_t database = 0;  // SELECT n reaches it; unique
   Partition partition = Partition::range;
-  std::uint8_t replicas = 3;        // voters wanted: 1, 3 or 5
+  std::uint8_t replicas = 3;        // copies wanted; with consensus 1, 3 or 5
   std::vector<std::string> spread;  // labels whose values differ between the replicas of a shard
   std::string prefer_leader = {};   // LABEL=VALUE of nodes that lead if they can; empty: any
   std::uint64_t split_bytes = 256U << 20;  // a shard that is larger is cut in two; 0 = never

@@ -48,6 +48,8 @@ ostraka_module(
     internal/peer_watch.cc
     internal/piece_versions.cc
     internal/repeat_guard.cc
+    internal/replication_definition.cc
+    internal/replication_promises.cc
     internal/reported_bounds.cc
     internal/reporting.cc
     internal/router_calls.cc
@@ -83,6 +85,7 @@ ostraka_module(
     internal/copy_keeper.h
     internal/copy_watch.h
     internal/cut_counts.h
+    internal/definition_fields.h
     internal/directory_access.h
     internal/distribution.h
     internal/engine_choice.h
@@ -117,6 +120,8 @@ ostraka_module(
     internal/piece_versions.h
     internal/repeat_guard.h
     internal/replica_shard.h
+    internal/replication_definition.h
+    internal/replication_promises.h
     internal/reported_bounds.h
     internal/reporting.h
     internal/router_calls.h
@@ -165,6 +170,7 @@ ostraka_module(
     read_spread_test.cc
     redis_client_test.h
     redis_world_test.h
+    replication_definition_test.cc
     shard_faults_test.cc
     shard_faults_test.h
     shard_metrics_test.cc

@@ -39,15 +39,23 @@ void print_definition(const Json& keyspace) {
   if (keyspace.contains("move")) {
     fmt::print("{}\n", move_text(keyspace));
   }
-  print_history(keyspace);
+  if (cell(keyspace, "partition") != "ring") {
+    print_history(keyspace);
+  }
   if (cell(keyspace, "partition") == "whole") {
     return;
   }
+  fmt::print("replication: {}\n", replication_cell(keyspace));
+  print_promises(keyspace);
+  const bool is_ring = cell(keyspace, "partition") == "ring";
   const std::string spread = list_text(keyspace.value("spread", Json::array()));
   const std::string leaders = cell(keyspace, "prefer_leader");
-  fmt::print("copies of a shard: {}{}{}\n", number(keyspace, "replicas"),
+  fmt::print("copies of a {}: {}{}{}\n", is_ring ? "key" : "shard", number(keyspace, "replicas"),
              spread.empty() ? "" : ", each with another " + spread,
              leaders.empty() || leaders == "-" ? "" : "; led where " + leaders);
+  if (is_ring) {
+    return;
+  }
   fmt::print("reads after READONLY: {}\n", cell(keyspace, "reads"));
   const std::uint64_t bytes = number(keyspace, "split_bytes");
   const std::uint64_t operations = number(keyspace, "split_ops");
@@ -77,7 +85,8 @@ void print_troubles(const Json& keyspace) {
 }  // namespace
 
 void KeyspaceChanges::declare(CLI::App& keyspace) {
-  show_ = keyspace.add_subcommand("show", "Show one: shards, copies, size, load, what is wrong");
+  show_ = keyspace.add_subcommand("show",
+                                  "Show one: what it promises, shards, size, load, what is wrong");
   alter_ = keyspace.add_subcommand("alter", "Change one while it serves");
   for (CLI::App* each : {show_, alter_}) {
     each->add_option("name,--name", name_, "Its name; of databases 0 to 15 also the number")
@@ -89,7 +98,7 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
 }
 
 void KeyspaceChanges::declare_alter() {
-  alter_->add_option("--replicas", replicas_, "Copies of each shard: 1, 3 or 5");
+  alter_->add_option("--replicas", replicas_, "Copies of each key: with consensus 1, 3 or 5");
   alter_->add_option("--spread", spread_,
                      "Labels that differ between copies, as zone,host; '' for none");
   alter_->add_option("--prefer-leader", prefer_leader_,
@@ -113,6 +122,7 @@ void KeyspaceChanges::declare_alter() {
   alter_->add_flag("--no-wait", no_wait_, "Give the order to move, and do not follow it")
       ->needs(partition);
   alter_->add_option("--db", database_, "Cannot change while the keyspace is there");
+  replication_.declare(*alter_, "");  // for the server to say why they stay
   alter_->footer(
       "What is not named stays. Copies are added and removed a few at a time, while it serves.\n"
       "Databases 0 to 15 have one history for all: ostraka keyspace alter 0 --history 1h\n"
@@ -147,6 +157,10 @@ int KeyspaceChanges::run() {
   }
   print_definition(answer);
   const Json shards = answer.value("shards", Json::array());
+  if (cell(answer, "partition") == "ring") {
+    print_troubles(answer);
+    return code;
+  }
   fmt::print("{} {}, {}, {} reads and writes a second\n\n", shards.size(),
              shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),
              number(answer, "operations"));
@@ -163,6 +177,7 @@ int KeyspaceChanges::alter() {
       body[key] = *given;
     }
   };
+  replication_.add_to(body);
   put("replicas", replicas_);
   put("prefer_leader", prefer_leader_);
   put("split_bytes", split_bytes_);

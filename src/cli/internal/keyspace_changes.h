@@ -3,6 +3,7 @@
 #pragma once
 
 #include "cli/internal/admin_client.h"
+#include "cli/internal/replication_flags.h"
 
 #include <CLI/CLI.hpp>
 
@@ -40,6 +41,7 @@ class KeyspaceChanges {
   std::optional<std::string> new_name_;
   std::optional<std::uint32_t> shards_;
   std::vector<std::string> split_at_;
+  ReplicationFlags replication_;
   bool no_wait_ = false;
   std::optional<std::uint32_t> database_;
   CLI::App* show_ = nullptr;

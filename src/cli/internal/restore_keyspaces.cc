@@ -2,6 +2,7 @@
 
 #include "cli/internal/admin_client.h"
 #include "cli/internal/http_client.h"
+#include "model/replication_names.h"
 
 #include <fmt/format.h>
 
@@ -25,21 +26,32 @@ constexpr std::array<const char*, 8> kReadsNames = {"near",
 // More come by themselves where the data needs them.
 constexpr std::size_t kRestoredShardsMax = 256;
 
-nlohmann::ordered_json definition_of(const backup::Restored& restored) {
+void add_shard_fields(const backup::Restored& restored, nlohmann::ordered_json& body) {
   const model::KeyspaceRecord& keyspace = *restored.keyspace;
   const bool is_range = keyspace.partition == model::Partition::range;
-  nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
-                              {"partition", is_range ? "range" : "slots"},
-                              {"replicas", keyspace.replicas},
-                              {"spread", keyspace.spread},
-                              {"prefer_leader", keyspace.prefer_leader},
-                              {"split_bytes", keyspace.split_bytes},
-                              {"split_ops", keyspace.split_ops},
-                              {"reads", kReadsNames.at(static_cast<std::size_t>(keyspace.reads))}};
+  body["partition"] = is_range ? "range" : "slots";
+  body["prefer_leader"] = keyspace.prefer_leader;
+  body["split_bytes"] = keyspace.split_bytes;
+  body["split_ops"] = keyspace.split_ops;
+  body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
   if (is_range) {
     body["split_at"] = restored.cuts;
   } else {
     body["shards"] = std::clamp<std::size_t>(restored.shards, 1, kRestoredShardsMax);
+  }
+}
+
+nlohmann::ordered_json definition_of(const backup::Restored& restored) {
+  const model::KeyspaceRecord& keyspace = *restored.keyspace;
+  nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
+                              {"replicas", keyspace.replicas},
+                              {"spread", keyspace.spread}};
+  if (keyspace.replication.kind != model::ReplicationKind::leaderless) {
+    add_shard_fields(restored, body);
+  }
+  if (keyspace.replication.kind != model::ReplicationKind::consensus) {
+    model::for_each_field(keyspace.replication,
+                          [&body](const char* field, const auto& value) { body[field] = value; });
   }
   if (keyspace.database >= backup::kHomeDatabases) {
     body["name"] = keyspace.name;

@@ -54,6 +54,11 @@ base::Result<KeyspaceDefinition> definition_for(Json order, std::uint32_t databa
   order.erase("new_name");
   order["database"] = router::kWholeDatabases;
   OSTRAKA_ASSIGN(KeyspaceDefinition definition, parse_keyspace(to_text(order), nodes));
+  if (definition.record.replication.kind != model::ReplicationKind::consensus) {
+    return wrong_order(
+        "databases 0 to 15 keep consensus when they are cut: for another 'replication' create a "
+        "keyspace");
+  }
   definition.record.database = database;
   definition.record.phase = CutPhase::filling;
   definition.record.progress = codec::encode_progress({});

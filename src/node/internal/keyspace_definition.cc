@@ -4,7 +4,9 @@
 #include "codec/past.h"
 #include "codec/position.h"
 #include "node/cluster.h"
+#include "node/internal/definition_fields.h"
 #include "node/internal/json_text.h"
+#include "node/internal/replication_definition.h"
 #include "placement/placement.h"
 #include "router/router.h"
 
@@ -32,45 +34,17 @@ constexpr std::array kReadSpreads{
     std::pair<std::string_view, ReadSpread>{"source", ReadSpread::source},
     std::pair<std::string_view, ReadSpread>{"latency", ReadSpread::latency}};
 
-std::unexpected<base::Error> wrong(std::string text) {
-  return base::fail(base::ErrorCode::invalid_argument, std::move(text));
-}
-
 // A field that nobody knows is a typing error, not a wish to be passed over.
 base::Status check_fields(const Json& json) {
   constexpr std::array<std::string_view, 12> kKnown{
       "name",        "database",  "partition", "replicas", "spread", "prefer_leader",
       "split_bytes", "split_ops", "shards",    "split_at", "reads",  "history_ms"};
   for (const auto& [key, value] : json.items()) {
-    if (std::ranges::find(kKnown, key) == kKnown.end()) {
-      return wrong(fmt::format("'{}' is no field of a keyspace", key));
+    if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
+      return wrong_field(fmt::format("'{}' is no field of a keyspace", key));
     }
   }
   return {};
-}
-
-base::Result<std::uint64_t> number_of(const Json& json, const char* key, std::uint64_t otherwise,
-                                      std::uint64_t least, std::uint64_t most) {
-  const auto at = json.find(key);
-  if (at == json.end()) {
-    return otherwise;
-  }
-  if (!at->is_number_unsigned() || at->get<std::uint64_t>() < least ||
-      at->get<std::uint64_t>() > most) {
-    return wrong(fmt::format("'{}' must be a number from {} to {}", key, least, most));
-  }
-  return at->get<std::uint64_t>();
-}
-
-base::Result<std::string> text_of(const Json& json, const char* key) {
-  const auto at = json.find(key);
-  if (at == json.end()) {
-    return std::string();
-  }
-  if (!at->is_string()) {
-    return wrong(fmt::format("'{}' must be a string", key));
-  }
-  return at->get<std::string>();
 }
 
 base::Result<std::vector<std::string>> list_of(const Json& json, const char* key) {
@@ -82,7 +56,7 @@ base::Result<std::vector<std::string>> list_of(const Json& json, const char* key
   const bool right =
       at->is_array() && std::ranges::all_of(*at, [](const Json& item) { return item.is_string(); });
   if (!right) {
-    return wrong(fmt::format("'{}' must be a list of strings", key));
+    return wrong_field(fmt::format("'{}' must be a list of strings", key));
   }
   for (const Json& item : *at) {
     list.push_back(item.get<std::string>());
@@ -91,31 +65,26 @@ base::Result<std::vector<std::string>> list_of(const Json& json, const char* key
 }
 
 base::Result<std::uint64_t> history_of(const Json& json, std::uint64_t otherwise) {
-  return number_of(json, "history_ms", otherwise, 0, codec::kPastMsMax);
+  return number_field(json, "history_ms", otherwise, 0, codec::kPastMsMax);
 }
 
 // What is not named stays.
 base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
-  OSTRAKA_ASSIGN(const std::uint64_t replicas, number_of(json, "replicas", record.replicas, 1, 5));
-  if (replicas % 2 == 0) {
-    return wrong("'replicas' must be 1, 3 or 5: an even number bears no more losses than one less");
-  }
-  record.replicas = static_cast<std::uint8_t>(replicas);
   if (json.contains("spread")) {
     OSTRAKA_ASSIGN(record.spread, list_of(json, "spread"));
   }
   if (json.contains("prefer_leader")) {
-    OSTRAKA_ASSIGN(record.prefer_leader, text_of(json, "prefer_leader"));
+    OSTRAKA_ASSIGN(record.prefer_leader, text_field(json, "prefer_leader"));
   }
   if (!record.prefer_leader.empty() && record.prefer_leader.find('=') == std::string::npos) {
-    return wrong("'prefer_leader' must be LABEL=VALUE");
+    return wrong_field("'prefer_leader' must be LABEL=VALUE");
   }
   if (json.contains("reads")) {
-    OSTRAKA_ASSIGN(const std::string reads, text_of(json, "reads"));
+    OSTRAKA_ASSIGN(const std::string reads, text_field(json, "reads"));
     const auto* const known = std::ranges::find(kReadSpreads, std::string_view(reads),
                                                 [](const auto& each) { return each.first; });
     if (known == kReadSpreads.end()) {
-      return wrong(
+      return wrong_field(
           "'reads' must be near, round-robin, weighted, random, least-connections, "
           "weighted-least-connections, source or latency");
     }
@@ -123,24 +92,26 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   }
   OSTRAKA_ASSIGN(record.history_ms, history_of(json, record.history_ms));
   constexpr std::uint64_t kAny = std::uint64_t{1} << 50;
-  OSTRAKA_ASSIGN(record.split_bytes, number_of(json, "split_bytes", record.split_bytes, 0, kAny));
-  OSTRAKA_ASSIGN(record.split_ops, number_of(json, "split_ops", record.split_ops, 0, kAny));
+  OSTRAKA_ASSIGN(record.split_bytes,
+                 number_field(json, "split_bytes", record.split_bytes, 0, kAny));
+  OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
   return {};
 }
 
 base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& definition) {
   if (definition.record.partition == model::Partition::range) {
     if (json.contains("shards")) {
-      return wrong("'shards' is for slots; of a range say with 'split_at' at which keys it is cut");
+      return wrong_field(
+          "'shards' is for slots; of a range say with 'split_at' at which keys it is cut");
     }
     OSTRAKA_ASSIGN(definition.cuts, list_of(json, "split_at"));
     std::ranges::sort(definition.cuts);
     const bool distinct = std::ranges::adjacent_find(definition.cuts) == definition.cuts.end();
     if (!distinct || (!definition.cuts.empty() && definition.cuts.front().empty())) {
-      return wrong("'split_at' must be keys that differ, none of them empty");
+      return wrong_field("'split_at' must be keys that differ, none of them empty");
     }
     if (definition.cuts.size() >= kFirstShardsMax) {
-      return wrong(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
+      return wrong_field(fmt::format("'split_at' may be up to {} keys", kFirstShardsMax - 1));
     }
     for (const std::string& cut : definition.cuts) {
       OSTRAKA_TRY(check_cut(model::Partition::range, cut));
@@ -148,11 +119,12 @@ base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& 
     return {};
   }
   if (json.contains("split_at")) {
-    return wrong("'split_at' is for ranges; of slots say the number of 'shards'");
+    return wrong_field("'split_at' is for ranges; of slots say the number of 'shards'");
   }
   const std::size_t usual =
       std::clamp<std::size_t>(placement::kShardsPerNode * nodes, 1, kFirstShardsMax);
-  OSTRAKA_ASSIGN(const std::uint64_t shards, number_of(json, "shards", usual, 1, kFirstShardsMax));
+  OSTRAKA_ASSIGN(const std::uint64_t shards,
+                 number_field(json, "shards", usual, 1, kFirstShardsMax));
   for (std::uint64_t i = 1; i < shards; ++i) {
     definition.cuts.push_back(
         codec::slot_begin(static_cast<std::uint32_t>(i * codec::kSlots / shards)));
@@ -165,8 +137,8 @@ base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& 
 base::Status check_cut(model::Partition partition, base::ByteView position) {
   const base::ByteView tag = codec::cut_before(partition, position);
   if (tag != position) {
-    return wrong(fmt::format("a cut at '{0}' would part keys that begin with {1}: cut at '{1}'",
-                             position, tag));
+    return wrong_field(fmt::format(
+        "a cut at '{0}' would part keys that begin with {1}: cut at '{1}'", position, tag));
   }
   return {};
 }
@@ -184,31 +156,37 @@ std::string_view text_of(model::ReadSpread reads) {
 base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t nodes) {
   const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    return wrong("the body must be a JSON object");
+    return wrong_field("the body must be a JSON object");
   }
   OSTRAKA_TRY(check_fields(json));
   KeyspaceDefinition definition;
   model::KeyspaceRecord& record = definition.record;
-  OSTRAKA_ASSIGN(record.name, text_of(json, "name"));
+  OSTRAKA_ASSIGN(record.name, text_field(json, "name"));
   if (!is_valid_name(record.name)) {
-    return wrong("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
+    return wrong_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
   }
   OSTRAKA_ASSIGN(const std::uint64_t database,
-                 number_of(json, "database", 0, router::kWholeDatabases, kDatabaseMax));
+                 number_field(json, "database", 0, router::kWholeDatabases, kDatabaseMax));
   if (database == 0) {
-    return wrong(
+    return wrong_field(
         fmt::format("'database' is missing: the number from {} to {} by which clients "
                     "SELECT the keyspace",
                     router::kWholeDatabases, kDatabaseMax));
   }
   record.database = static_cast<std::uint32_t>(database);
-  OSTRAKA_ASSIGN(const std::string partition, text_of(json, "partition"));
-  if (partition != "range" && partition != "slots") {
-    return wrong("'partition' must be 'range' or 'slots'");
+  OSTRAKA_TRY(choose_replication(json, record));
+  OSTRAKA_ASSIGN(const std::string partition, text_field(json, "partition"));
+  if (json.contains("partition") && partition != "range" && partition != "slots") {
+    return wrong_field("'partition' must be 'range' or 'slots'");
   }
   record.partition = partition == "range" ? model::Partition::range : model::Partition::slots;
   record.spread = {"zone"};
   OSTRAKA_TRY(read_policy(json, record));
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    record.split_bytes = 0;
+    record.split_ops = 0;
+    return definition;
+  }
   OSTRAKA_TRY(read_cuts(json, nodes, definition));
   return definition;
 }
@@ -216,7 +194,7 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
 base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::KeyspaceRecord now) {
   const Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!json.is_object()) {
-    return wrong("the body must be a JSON object");
+    return wrong_field("the body must be a JSON object");
   }
   OSTRAKA_TRY(check_fields(json));
   struct Fixed {
@@ -229,12 +207,13 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
         Fixed{"shards", "it is for the beginning; 'ostraka shard split' cuts further"},
         Fixed{"split_at", "it is for the beginning; 'ostraka shard split' cuts further"}}) {
     if (json.contains(each.field)) {
-      return wrong(fmt::format("'{}' of a keyspace cannot change: {}", each.field, each.why));
+      return wrong_field(fmt::format("'{}' of a keyspace cannot change: {}", each.field, each.why));
     }
   }
   if (json.size() < 2) {
-    return wrong("nothing to change was named");
+    return wrong_field("nothing to change was named");
   }
+  OSTRAKA_TRY(alter_replication(json, now));
   OSTRAKA_TRY(read_policy(json, now));
   return now;
 }

@@ -24,9 +24,10 @@ struct KeyspaceDefinition {
   std::vector<std::string> cuts;
 };
 
-// {"name":…,"database":…,"partition":"range"|"slots", and, as wanted, "replicas","spread":[…],
+// {"name":…,"database":…, and, as wanted, "partition":"slots"|"range","replicas","spread":[…],
 // "prefer_leader","split_bytes","split_ops","shards" (slots: evenly) or "split_at":[KEY,…]
-// (range)}. `nodes`: there are; a slots keyspace that says no number of shards gets two for each.
+// (range), and the fields of replication_definition.h}. `nodes`: there are; a slots keyspace that
+// says no number of shards gets two for each. A leaderless one has no cuts.
 // Errors: invalid_argument.
 [[nodiscard]] base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView json,
                                                               std::size_t nodes);

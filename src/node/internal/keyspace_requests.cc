@@ -4,6 +4,7 @@
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_view.h"
 #include "node/internal/node_view.h"
+#include "node/internal/replication_definition.h"
 
 #include <fmt/format.h>
 
@@ -123,6 +124,7 @@ std::string KeyspaceRequests::name_of(model::NodeId node) const {
 // Older members could not read the record.
 base::Status KeyspaceRequests::check_version(const model::KeyspaceRecord& keyspace) const {
   const replica::Replica* home = parts_.store.find(model::kHomeShard);
+  OSTRAKA_TRY(check_served(keyspace.replication, home->cluster_version()));
   return keyspace.reads == model::ReadSpread::near ||
                  home->cluster_version() >= model::kClusterVersionRecovery
              ? base::Status()
@@ -163,7 +165,7 @@ void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnRepl
                       .deadline = parts_.executor.now() + kLeadersLimit,
                       .answer = to_text(Json{{"name", added.record.name},
                                              {"database", added.record.database},
-                                             {"partition", text_of(added.record.partition)},
+                                             {"partition", partition_text(added.record)},
                                              {"replicas", founders->front().size()},
                                              {"shards", added.shards.size()},
                                              {"history_ms", added.record.history_ms}}),

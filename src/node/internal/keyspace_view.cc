@@ -2,8 +2,10 @@
 
 #include "codec/gate.h"
 #include "codec/position.h"
+#include "model/replication_names.h"
 #include "node/internal/keyspace_definition.h"
 #include "node/internal/mover_run.h"
+#include "node/internal/replication_promises.h"
 #include "placement/overview.h"
 
 #include <fmt/format.h>
@@ -69,6 +71,12 @@ const char* text_of(model::Partition partition) {
   return "unknown";
 }
 
+const char* partition_text(const model::KeyspaceRecord& keyspace) {
+  return keyspace.replication.kind == model::ReplicationKind::leaderless
+             ? "ring"
+             : text_of(keyspace.partition);
+}
+
 std::string range_text(const model::ShardBounds& bounds) {
   if (bounds.partition != model::Partition::slots) {
     return fmt::format("[{}, {})", bounds.lower.empty() ? "first key" : printable(bounds.lower),
@@ -90,7 +98,7 @@ Json view_of_whole(std::uint32_t database) {
 Json definition_of(const model::KeyspaceRecord& keyspace) {
   Json definition{{"name", keyspace.name},
                   {"database", keyspace.database},
-                  {"partition", text_of(keyspace.partition)},
+                  {"partition", partition_text(keyspace)},
                   {"replicas", keyspace.replicas},
                   {"spread", keyspace.spread},
                   {"prefer_leader", keyspace.prefer_leader},
@@ -98,6 +106,9 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
                   {"split_ops", keyspace.split_ops},
                   {"history_ms", keyspace.history_ms},
                   {"reads", text_of(keyspace.reads)}};
+  model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
+    definition[field] = value;
+  });
   if (const auto progress = codec::decode_progress(keyspace.progress); progress.has_value()) {
     definition["move"] = view_of_move(keyspace, *progress);
   }
@@ -190,6 +201,11 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
                           : troubles_of(*seen, keyspace, picture, name_of)}});
   }
   Json view = definition_of(keyspace);
+  const Promises promises = promises_of(keyspace);
+  view["promises"] = {{"write", promises.write},
+                      {"read", promises.read},
+                      {"loss", promises.loss},
+                      {"outage", promises.outage}};
   view["bytes"] = bytes;
   view["operations"] = operations;
   view["shards"] = std::move(shards);

@@ -20,6 +20,8 @@ namespace ostraka::node {
 using NameOfNode = std::function<std::string(model::NodeId)>;
 
 [[nodiscard]] const char* text_of(model::Partition partition);
+// The same, or "ring" of a leaderless one.
+[[nodiscard]] const char* partition_text(const model::KeyspaceRecord& keyspace);
 // Bytes that cannot be printed as \xHH.
 [[nodiscard]] std::string printable(base::ByteView key);
 // "slots 0-5460", or "[first key, orders:m)".

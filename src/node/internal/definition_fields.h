@@ -1,0 +1,51 @@
+// Fields of what an operator has written as JSON. One that is left out has its usual value; every
+// error says which field is wrong and what would be right.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "base/result.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+namespace ostraka::node {
+
+[[nodiscard]] inline std::unexpected<base::Error> wrong_field(std::string text) {
+  return base::fail(base::ErrorCode::invalid_argument, std::move(text));
+}
+
+[[nodiscard]] inline base::Result<std::uint64_t> number_field(const nlohmann::ordered_json& json,
+                                                              const char* key,
+                                                              std::uint64_t otherwise,
+                                                              std::uint64_t least,
+                                                              std::uint64_t most) {
+  const auto at = json.find(key);
+  if (at == json.end()) {
+    return otherwise;
+  }
+  if (!at->is_number_unsigned() || at->get<std::uint64_t>() < least ||
+      at->get<std::uint64_t>() > most) {
+    return wrong_field(fmt::format("'{}' must be a number from {} to {}", key, least, most));
+  }
+  return at->get<std::uint64_t>();
+}
+
+// Empty when it is left out.
+[[nodiscard]] inline base::Result<std::string> text_field(const nlohmann::ordered_json& json,
+                                                          const char* key) {
+  const auto at = json.find(key);
+  if (at == json.end()) {
+    return std::string();
+  }
+  if (!at->is_string()) {
+    return wrong_field(fmt::format("'{}' must be a string", key));
+  }
+  return at->get<std::string>();
+}
+
+}  // namespace ostraka::node

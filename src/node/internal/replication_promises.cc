@@ -1,0 +1,125 @@
+#include "node/internal/replication_promises.h"
+
+#include <fmt/format.h>
+
+namespace ostraka::node {
+namespace {
+
+constexpr const char* kReturnsLatest =
+    "the latest answered write (linearizable); after READONLY what is older, within its bound";
+constexpr const char* kTakeover =
+    "once its lease has run out and databases 0 to 15, which need a majority of their voters for "
+    "it, have recorded the change";
+
+// "1 copy", "2 copies"
+std::string copies_in_words(int copies) {
+  return fmt::format("{} {}", copies, copies == 1 ? "copy" : "copies");
+}
+
+std::string nothing_lost_with(int copies) {
+  return fmt::format("nothing, while at most {} of a key {} lost", copies_in_words(copies),
+                     copies == 1 ? "is" : "are");
+}
+
+Promises promises_of_consensus(int copies) {
+  if (copies == 1) {
+    return {.write = "the only copy has it on disk",
+            .read = kReturnsLatest,
+            .loss = "all keys of its shards, if its disk is lost",
+            .outage = "its shards, until it is back"};
+  }
+  const int majority = copies / 2 + 1;
+  return {.write = fmt::format("{} of {} copies have it on disk", majority, copies),
+          .read = kReturnsLatest,
+          .loss = nothing_lost_with(copies - majority),
+          .outage = fmt::format("the shards that it led, for one election time-out; a shard with "
+                                "fewer than {} copies, until they are back",
+                                majority)};
+}
+
+Promises promises_of_backups(int copies, const model::Replication& chosen) {
+  const int backups = copies - 1;
+  const int waited_for = chosen.synchronous == 0 ? backups : chosen.synchronous;
+  const std::string write = fmt::format(
+      "the primary and {} have it on disk",
+      backups == 1 ? "its backup" : fmt::format("{} of its {} backups", waited_for, backups));
+  const std::string takeover =
+      fmt::format("the shards whose primary it was: a backup takes over {}", kTakeover);
+  switch (chosen.mode) {
+    case model::BackupMode::protection:
+      return {.write = write,
+              .read = kReturnsLatest,
+              .loss = nothing_lost_with(waited_for),
+              .outage = fmt::format("{}; a shard with fewer than {}, until it has them again",
+                                    takeover, copies_in_words(waited_for + 1))};
+    case model::BackupMode::availability:
+      return {.write = write + "; the primary only, while it is alone",
+              .read = kReturnsLatest,
+              .loss = nothing_lost_with(waited_for) +
+                      "; what a primary answered alone, if its disk is lost before a backup has "
+                      "caught up",
+              .outage = fmt::format("{}; a primary waits {} ms for backups, then goes on alone",
+                                    takeover, chosen.alone_after_ms)};
+    case model::BackupMode::performance:
+      break;
+  }
+  return {.write = "the primary has it on disk",
+          .read = "the latest answered write, but for those that a takeover has lost",
+          .loss = "the last writes of its primaries, which no backup had yet",
+          .outage = takeover};
+}
+
+Promises promises_of_chain(int copies) {
+  return {
+      .write = fmt::format("all {} copies have it on disk, from the head to the tail", copies),
+      .read = kReturnsLatest,
+      .loss = nothing_lost_with(copies - 1),
+      .outage = fmt::format("the shards of which it had a copy: the chain closes {}", kTakeover)};
+}
+
+Promises promises_of_quorums(int copies, const model::Replication& chosen) {
+  const int reads = chosen.read_quorum;
+  const int writes = chosen.write_quorum;
+  const std::string overlap =
+      reads + writes > copies
+          ? fmt::format(
+                "every write that was answered before it began, or a later one, since R + W > N "
+                "({} + {} > {}), unless a stand-in took the write for a copy that was away; not "
+                "linearizable",
+                reads, writes, copies)
+          : fmt::format(
+                "an older value than an answered write, also the client's own, since R + W <= N "
+                "({} + {} <= {}); the copies become alike later",
+                reads, writes, copies);
+  const char* const conflicts =
+      chosen.conflicts == model::ConflictRule::siblings
+          ? "concurrent writes are all kept, as siblings"
+          : "of concurrent writes the one with the latest time stays, and the others are lost";
+  const int spare = copies - (reads > writes ? reads : writes);
+  return {.write = fmt::format("{} of {} {} it on disk", writes, copies_in_words(copies),
+                               writes == 1 ? "has" : "have"),
+          .read = fmt::format("{}; {}", overlap, conflicts),
+          .loss = writes == 1 ? "the writes that only it had, if its disk is lost"
+                              : nothing_lost_with(writes - 1),
+          .outage = spare == 0 ? "reads or writes of its keys, unless another node stands in"
+                               : fmt::format("nothing, while at most {} of a key {} away",
+                                             copies_in_words(spare), spare == 1 ? "is" : "are")};
+}
+
+}  // namespace
+
+Promises promises_of(const model::KeyspaceRecord& keyspace) {
+  switch (keyspace.replication.kind) {
+    case model::ReplicationKind::primary_backup:
+      return promises_of_backups(keyspace.replicas, keyspace.replication);
+    case model::ReplicationKind::chain:
+      return promises_of_chain(keyspace.replicas);
+    case model::ReplicationKind::leaderless:
+      return promises_of_quorums(keyspace.replicas, keyspace.replication);
+    case model::ReplicationKind::consensus:
+      break;
+  }
+  return promises_of_consensus(keyspace.replicas);
+}
+
+}  // namespace ostraka::node

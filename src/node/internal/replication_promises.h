@@ -1,0 +1,22 @@
+// What the replication of a keyspace promises, in words for its operator.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "model/directory.h"
+
+#include <string>
+
+namespace ostraka::node {
+
+struct Promises {
+  std::string write;   // when it is answered
+  std::string read;    // what it may return
+  std::string loss;    // of answered writes, when a node dies
+  std::string outage;  // who waits then, and for what
+};
+
+// Of a keyspace that has all of its copies.
+[[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace);
+
+}  // namespace ostraka::node
