@@ -14,7 +14,7 @@ namespace {
 
 using model::BackupMode;
 using model::ReplicationKind;
-using testing::HasSubstr;
+using ::testing::HasSubstr;
 
 base::Result<KeyspaceDefinition> replicated_by(const std::string& kind, const std::string& more) {
   return parse_keyspace(R"({"name":"a","database":17,"replication":")" + kind + '"' + more + "}",
