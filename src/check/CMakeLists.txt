@@ -7,16 +7,21 @@ ostraka_module(
     internal/cycle_report.cc
     internal/cycles.cc
     internal/dependencies.cc
+    internal/one_order.cc
+    internal/precedence.cc
     internal/reads.cc
     internal/registers.cc
     internal/search.cc
+    internal/session_events.cc
     internal/wording.cc
     linearizability.cc
+    sessions.cc
     transactions.cc
   HEADERS
     elements.h
     history.h
     linearizability.h
+    sessions.h
     transactions.h
   INTERNAL_HEADERS
     internal/accesses.h
@@ -24,13 +29,17 @@ ostraka_module(
     internal/cycles.h
     internal/dependencies.h
     internal/graph.h
+    internal/one_order.h
+    internal/precedence.h
     internal/reads.h
     internal/registers.h
     internal/search.h
+    internal/session_events.h
     internal/wording.h
   DEPS base
   TESTS
     elements_test.cc
     linearizability_test.cc
+    sessions_test.cc
     transactions_property_test.cc
     transactions_test.cc)

@@ -28,6 +28,7 @@ struct Operation {
   std::int64_t amount = 0;     // add: the amount; read, counter model: what was read
   bool swapped = false;        // compare_and_set: its result, when known
   bool unknown = false;        // no answer: may have happened, now or later, or never
+  bool is_final = false;       // read: all had settled by then; for the level `eventual`
   std::int64_t call_time = 0;
   std::int64_t return_time = 0;  // ignored when unknown
   std::uint64_t line = 0;        // where it stands in its file, for reports

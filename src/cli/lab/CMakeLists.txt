@@ -3,6 +3,7 @@ ostraka_module(
   LAYER 5c
   SOURCES
     check_command.cc
+    check_sessions.cc
     check_transactions.cc
     commands.cc
     history_jsonl.cc
@@ -11,7 +12,8 @@ ostraka_module(
     placement_sim.cc
     sim_command.cc
     transactions_jsonl.cc
-  HEADERS check_command.h check_transactions.h commands.h history_jsonl.h placement_sim.h
+  HEADERS check_command.h check_sessions.h check_transactions.h commands.h history_jsonl.h
+          placement_sim.h
           sim_command.h transactions_jsonl.h
   INTERNAL_HEADERS internal/files.h
   DEPS base check cli gateway/http lab/core lab/protocols lab/web net placement

@@ -1,6 +1,7 @@
 #include "cli/lab/check_command.h"
 
 #include "check/linearizability.h"
+#include "cli/lab/check_sessions.h"
 #include "cli/lab/check_transactions.h"
 #include "cli/lab/commands.h"
 #include "cli/lab/history_jsonl.h"
@@ -65,9 +66,14 @@ int run_check(const CheckArguments& arguments) {
   if (const auto isolation = isolation_named(arguments.level)) {
     return check_transactions(*isolation, arguments);
   }
+  if (const auto level = check::session_level_named(arguments.level)) {
+    return check_session_level(*level, arguments);
+  }
   if (arguments.level != "linearizable") {
     complain("check: --level '" + arguments.level +
-             "' is unknown; known: linearizable, snapshot, serializable, strict-serializable");
+             "' is unknown; known: linearizable, snapshot, serializable, strict-serializable, "
+             "sequential, causal, read-your-writes, monotonic-reads, monotonic-writes, "
+             "writes-follow-reads, eventual");
     return kExitUsage;
   }
   if (arguments.model != "register" && arguments.model != "kv" && arguments.model != "counter") {
@@ -111,7 +117,9 @@ class CheckCommand final : public Command {
     CLI::App* app = root.add_subcommand(std::string(kCheck.name), std::string(kCheck.summary));
     app->add_option("--model", arguments_.model, "register, kv or counter")->capture_default_str();
     app->add_option("--level", arguments_.level,
-                    "linearizable; of transactions: snapshot, serializable or strict-serializable")
+                    "linearizable; of sessions: sequential, causal, read-your-writes, "
+                    "monotonic-reads, monotonic-writes, writes-follow-reads, eventual; of "
+                    "transactions: snapshot, serializable or strict-serializable")
         ->capture_default_str();
     app->add_flag("--json", arguments_.json, "Print the verdict as JSON");
     app->add_option("file", arguments_.file, "The history, one JSON object a line")->required();
@@ -126,6 +134,11 @@ class CheckCommand final : public Command {
         "counts.\n"
         "Exit codes: 0 valid, 1 invalid (with the smallest window found that fails), 2 bad input.\n"
         "Example: ostraka check --model register --level linearizable history.jsonl\n\n"
+        "Sessions: the same lines, of reads and writes only; a process is a session.\n"
+        "  No value is written twice to a key, nor null. Times play no part.\n"
+        "  eventual compares the reads whose call has \"final\":true; each written key needs one.\n"
+        "  Invalid names an anomaly, and shows operations that are one by themselves.\n"
+        "Example: ostraka check --level causal history.jsonl\n\n"
         "Transactions (no --model): the same lines with \"f\":\"txn\", no key, and a list as "
         "value:\n"
         "  "

@@ -2,6 +2,7 @@
 // are no lines to count, the encoding.
 #include "base/assert.h"
 #include "base/text_encoding.h"
+#include "check/sessions.h"
 #include "cli/lab/history_jsonl.h"
 
 #include <cstddef>
@@ -27,6 +28,12 @@ void parse(const std::string& text, check::Model model) {
                    "values are known");
     OSTRAKA_ASSERT(operation.unknown || operation.call_time <= operation.return_time,
                    "answers come behind their invocations");
+  }
+  for (const check::SessionLevel level :
+       {check::SessionLevel::sequential, check::SessionLevel::eventual}) {
+    const auto report = check::check_sessions(level, history->operations, {.steps_max = 100'000});
+    OSTRAKA_ASSERT(report.has_value() || report.error().context.starts_with("line "),
+                   "the line is named");
   }
 }
 

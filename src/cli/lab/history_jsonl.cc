@@ -124,6 +124,7 @@ class Parser {
     const json value = event.value("value", json());
     if (name == "read") {
       operation.function = Function::read;
+      operation.is_final = event.value("final", json()) == true;
     } else if (name == "add" && model_ == Model::counter) {
       if (!value.is_number_integer()) {
         return bad("add needs an integer value");
