@@ -10,6 +10,7 @@ ostraka_module(
     internal/connection.cc
     internal/key_chooser.cc
     internal/pacer.cc
+    internal/read_ages.cc
     internal/timeline.cc
     load.cc
   HEADERS
@@ -21,11 +22,13 @@ ostraka_module(
     internal/connection.h
     internal/key_chooser.h
     internal/pacer.h
+    internal/read_ages.h
     internal/timeline.h
   DEPS base port tls
   TESTS
     bench_test.cc
     load_test.cc
+    read_ages_test.cc
   FUZZ answers_fuzz.cc)
 
 # What bench/compare says about the machine, makes of its figures, and draws.

@@ -6,6 +6,7 @@
 #include "bench/internal/connection.h"
 #include "bench/internal/key_chooser.h"
 #include "bench/internal/pacer.h"
+#include "bench/internal/read_ages.h"
 #include "bench/internal/timeline.h"
 
 #include <sys/resource.h>
@@ -82,6 +83,10 @@ class Load final : public internal::ConnectionUser {
     end_ = options_.load_keys ? UINT64_MAX : measure_from_ + seconds(options_.seconds);
     pacer_.emplace(options_.stages, start_, seconds(options_.backlog_seconds));
     last_write_ack_ = measure_from_;
+    if (options_.measures_age) {
+      ages_.emplace(start_);
+      report_.age.emplace();
+    }
     loop();
     if (refusal_.has_value()) {
       return std::unexpected(std::move(*refusal_));
@@ -112,6 +117,9 @@ class Load final : public internal::ConnectionUser {
     free_slot(client, answer.slot);
     if (options_.check_writes && check(slot, answer)) {
       return;
+    }
+    if (ages_.has_value() && slot.is_write && answer.kind == AnswerKind::ok) {
+      ages_->acknowledged(slot.key, slot.stamp, now);
     }
     if (slot.started >= measure_from_ || now >= measure_from_) {
       count(slot, answer, now);
@@ -155,6 +163,7 @@ class Load final : public internal::ConnectionUser {
   struct Slot {
     std::uint64_t started = 0;
     std::uint64_t key = 0;
+    std::uint64_t stamp = 0;           // of a write, where ages are measured
     internal::Balance::Ticket ticket;  // without a balance: the endpoint only
     bool is_write = false;
     bool busy = false;
@@ -267,7 +276,17 @@ class Load final : public internal::ConnectionUser {
       report_.longest_write_gap =
           std::max(report_.longest_write_gap, now - std::min(now, last_write_ack_));
       last_write_ack_ = now;
+    } else if (ages_.has_value()) {
+      count_age(ages_->age_of(slot.key, answer.text, slot.started));
     }
+  }
+
+  void count_age(std::uint64_t age) {
+    constexpr std::uint64_t kMillisecond = 1'000'000;
+    const auto* const bar =
+        std::ranges::lower_bound(kAgeBarsMs, (age + kMillisecond - 1) / kMillisecond);
+    ++report_.age->reads.at(static_cast<std::size_t>(bar - kAgeBarsMs.begin()));
+    report_.age->ages.record(age);
   }
 
   // Books an answer of a run that checks its writes; true when it belongs to the reading back.
@@ -341,6 +360,7 @@ class Load final : public internal::ConnectionUser {
       codec.encode_create(slot, key_view, value_, out);
       ++created_;
     } else if (record.is_write) {
+      record.stamp = ages_.has_value() ? ages_->stamp(value_, now_) : 0;
       codec.encode_write(slot, key_view, value_, out);
     } else {
       codec.encode_read(slot, key_view, out);
@@ -455,6 +475,7 @@ class Load final : public internal::ConnectionUser {
   Check check_;
   std::optional<internal::Pacer> pacer_;  // there while requests are due
   internal::Timeline timeline_;
+  std::optional<internal::ReadAges> ages_;
   std::vector<std::unique_ptr<Client>> clients_;
   std::uint32_t links_each_ = 1;
   std::optional<internal::Balance> balance_;
@@ -508,6 +529,14 @@ base::Result<LoadReport> run_load(const LoadOptions& options) {
       (options.protocol != WireProtocol::redis || options.check_writes)) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "a command of your own is for Redis only, and is not read back");
+  }
+  if (options.measures_age &&
+      (options.protocol != WireProtocol::redis || !options.command.empty() || options.load_keys ||
+       options.read_ratio == 0 || options.read_ratio == 1 ||
+       options.value_bytes < internal::kStampBytes)) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "ages are measured with SET and GET of Redis: a read ratio above 0 and below "
+                      "1, and values of 15 bytes or more");
   }
   return Load(options).run();
 }

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "tls/credentials.h"
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -51,7 +52,9 @@ struct LoadOptions {
   // Reads may be so old, in milliseconds, instead of linearizable. Ostraka: READONLY with this
   // bound first; etcd: serializable, ZooKeeper: without sync, both without a bound.
   std::optional<std::uint32_t> stale_ms;
-  bool load_keys = false;  // write every key once, in order, instead of a timed run
+  bool reads_any = false;     // with `stale_ms`: Ostraka has no bound either
+  bool measures_age = false;  // of reads; Redis only
+  bool load_keys = false;     // write every key once, in order, instead of a timed run
   // Every write goes to a new key (numbered from `keys` on); after the run each acknowledged one is
   // read back. Only writes.
   bool check_writes = false;
@@ -78,6 +81,15 @@ struct SecondReport {
   std::uint64_t max = 0;
 };
 
+// Upper ends of the bars of AgeReport::reads, but for the last one, which has the rest.
+inline constexpr std::array<std::uint64_t, 5> kAgeBarsMs{0, 1, 10, 100, 1'000};
+
+// For how long the value that a read returned had been replaced when the read was sent.
+struct AgeReport {
+  base::Histogram ages;
+  std::array<std::uint64_t, kAgeBarsMs.size() + 1> reads{};
+};
+
 struct LoadReport {
   double seconds = 0;
   std::uint64_t operations = 0;
@@ -98,6 +110,7 @@ struct LoadReport {
   std::uint64_t checked = 0;            // check_writes: acknowledged writes that were read back
   std::uint64_t lost = 0;               // of these, how many were not there
   std::uint64_t unchecked = 0;          // acknowledged, but nobody answered the reading in time
+  std::optional<AgeReport> age;         // measures_age
   std::vector<SecondReport> per_second;
   std::vector<EndpointReport> endpoints;  // as in the options
 };

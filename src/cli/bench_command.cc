@@ -60,10 +60,41 @@ nlohmann::json to_json(const std::vector<bench::EndpointReport>& endpoints) {
   return all;
 }
 
+nlohmann::json to_json(const bench::AgeReport& age) {
+  nlohmann::json bars = nlohmann::json::array();
+  for (std::size_t i = 0; i < age.reads.size(); ++i) {
+    const bool is_last = i == bench::kAgeBarsMs.size();
+    bars.push_back(
+        {{"up_to_ms", is_last ? nlohmann::json() : nlohmann::json(bench::kAgeBarsMs.at(i))},
+         {"reads", age.reads.at(i)}});
+  }
+  return {{"p50_ms", ms(age.ages.quantile(0.5))},
+          {"p99_ms", ms(age.ages.quantile(0.99))},
+          {"p999_ms", ms(age.ages.quantile(0.999))},
+          {"max_ms", ms(age.ages.max())},
+          {"histogram", bars}};
+}
+
+void print_ages(const bench::AgeReport& age, std::uint64_t reads) {
+  std::printf("read age ms  p50 %.3f   p99 %.3f   p99.9 %.3f   max %.3f\n",
+              ms(age.ages.quantile(0.5)), ms(age.ages.quantile(0.99)), ms(age.ages.quantile(0.999)),
+              ms(age.ages.max()));
+  for (std::size_t i = 0; i < age.reads.size(); ++i) {
+    const std::string name = i == 0 ? "latest"
+                             : i == bench::kAgeBarsMs.size()
+                                 ? "older"
+                                 : fmt::format("up to {} ms", bench::kAgeBarsMs.at(i));
+    const double share = static_cast<double>(age.reads.at(i)) /
+                         static_cast<double>(std::max<std::uint64_t>(reads, 1));
+    std::printf("  %-14s %10llu  %7.3f %%\n", name.c_str(),
+                static_cast<unsigned long long>(age.reads.at(i)), 100 * share);
+  }
+}
+
 nlohmann::json to_json(const LoadReport& report) {
   const base::Histogram& latency = report.latency;
   const double operations = static_cast<double>(std::max<std::uint64_t>(report.operations, 1));
-  return {
+  nlohmann::json all{
       {"operations", report.operations},
       {"reads", report.reads},
       {"writes", report.writes},
@@ -91,6 +122,10 @@ nlohmann::json to_json(const LoadReport& report) {
       {"per_second", to_json(report.per_second)},
       {"endpoints", to_json(report.endpoints)},
   };
+  if (report.age.has_value()) {
+    all["age"] = to_json(*report.age);
+  }
+  return all;
 }
 
 // Which share of the operations each endpoint answered.
@@ -134,6 +169,9 @@ void print_report(const LoadReport& report) {
                 static_cast<unsigned long long>(report.checked),
                 static_cast<unsigned long long>(report.lost),
                 static_cast<unsigned long long>(report.unchecked));
+  }
+  if (report.age.has_value()) {
+    print_ages(*report.age, report.reads);
   }
   print_endpoints(report);
   std::printf("client       %.2f CPU-microseconds an operation\n", number("client_cpu_us_per_op"));
@@ -208,11 +246,16 @@ bool choose_weights(BenchArguments& arguments) {
   return load.weights.size() == (is_weighted ? load.endpoints.size() : 0);
 }
 
-// "linearizable", or "bounded:500ms".
+// "linearizable", "any", or "bounded:500ms".
 bool choose_consistency(BenchArguments& arguments) {
   constexpr std::string_view kBounded = "bounded:";
   std::string_view text = arguments.consistency;
   if (text == "linearizable") {
+    return true;
+  }
+  if (text == "any") {
+    arguments.load.stale_ms = 0;
+    arguments.load.reads_any = true;
     return true;
   }
   if (!text.starts_with(kBounded) || !text.ends_with("ms")) {
@@ -274,7 +317,7 @@ base::Status read_bench_arguments(BenchArguments& arguments) {
   }
   if (!choose_consistency(arguments)) {
     return wrong("--consistency '" + arguments.consistency +
-                 "' is unknown; known: linearizable, bounded:MILLISECONDSms");
+                 "' is unknown; known: linearizable, bounded:MILLISECONDSms, any");
   }
   if (!choose_balance(arguments)) {
     return wrong("--balance '" + arguments.balance +
@@ -379,9 +422,10 @@ class BenchCommand final : public Command {
         ->capture_default_str();
     add_password_flags(*app, load.password);
     tls_.declare(*app);
-    app->add_option("--consistency", arguments_.consistency,
-                    "Of reads: linearizable, or bounded:500ms (READONLY; etcd and ZooKeeper: what "
-                    "the member has)")
+    app->add_option(
+           "--consistency", arguments_.consistency,
+           "Of reads: linearizable, bounded:500ms or any (READONLY; etcd and ZooKeeper: what "
+           "the member has)")
         ->capture_default_str();
     declare_work(*app);
     app->add_flag("--json", arguments_.json, "Print the report as JSON");
@@ -415,6 +459,8 @@ class BenchCommand final : public Command {
     app.add_option("--command", arguments_.command,
                    "Send this in place of SET and GET: words between blanks, in which __key__, "
                    "__value__ and __random__ (12 digits) are filled in");
+    app.add_flag("--age", load.measures_age,
+                 "Tell how old the reads were, as a histogram; with --read-ratio and few --keys");
     app.add_flag("--load", load.load_keys, "Write every key once, in order, and stop");
     app.add_flag("--check-writes", load.check_writes,
                  "Write only new keys and read every acknowledged one back in the end");

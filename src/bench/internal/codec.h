@@ -19,7 +19,7 @@ enum class AnswerKind : std::uint8_t { ok, absent, busy, error };
 struct Answer {
   std::uint32_t slot = 0;  // of the request, as given to encode
   AnswerKind kind = AnswerKind::ok;
-  std::string text;  // of an error
+  std::string text;  // of an error; where ages are measured also the beginning of a value
 };
 
 class Codec {

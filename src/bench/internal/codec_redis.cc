@@ -1,5 +1,6 @@
 #include "bench/internal/codec.h"
 #include "bench/internal/command_pattern.h"
+#include "bench/internal/read_ages.h"
 
 #include <algorithm>
 #include <charconv>
@@ -13,7 +14,7 @@ constexpr std::int64_t kBulkMax = 512LL << 20;  // proto-max-bulk-len
 
 class RedisCodec final : public Codec {
  public:
-  explicit RedisCodec(const LoadOptions& options) {
+  explicit RedisCodec(const LoadOptions& options) : tells_values_(options.measures_age) {
     if (!options.password.empty()) {
       add_greeting("AUTH", options.password, {base::ErrorCode::permission_denied, "AUTH"});
     }
@@ -22,7 +23,7 @@ class RedisCodec final : public Codec {
       add_greeting("SELECT", number, {base::ErrorCode::not_found, "database " + number});
     }
     if (options.stale_ms.has_value()) {
-      add_greeting("READONLY", std::to_string(*options.stale_ms),
+      add_greeting("READONLY", options.reads_any ? "ANY" : std::to_string(*options.stale_ms),
                    {base::ErrorCode::permission_denied, "READONLY"});
     }
   }
@@ -71,9 +72,14 @@ class RedisCodec final : public Codec {
       const bool is_element = elements_left_ > 0;
       elements_left_ -= is_element ? 1 : 0;
       elements_left_ += rest[0] == '*' ? std::max<std::int64_t>(count, 0) : 0;
+      const std::size_t answered = answers.size();
       if (elements_left_ > kBulkMax ||
           (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers))) {
         return SIZE_MAX;
+      }
+      if (tells_values_ && rest[0] == '$' && count > 0 && answers.size() > answered) {
+        answers.back().text =
+            rest.substr(line + 2, std::min(static_cast<std::size_t>(count), kStampBytes));
       }
       used += length;
     }
@@ -115,6 +121,7 @@ class RedisCodec final : public Codec {
     return true;
   }
 
+  bool tells_values_;
   std::string greeting_;
   std::deque<base::Error> if_refused_;  // of each greeting that has no answer yet
   std::optional<base::Error> refusal_;
