@@ -31,10 +31,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
-    'keyspace create') words='--cacert --cert --db --endpoint --help --history --json --key --name --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
+    'keyspace create') words='--alone-after --cacert --cert --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'keyspace alter') words='--as --cacert --cert --db --endpoint --help --history --json --key --name --no-wait --partition --password --password-file --prefer-leader --reads --replicas --shards --split-at --split-bytes --split-ops --spread --tls' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cert --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
     'shard') words='--help list merge move recover split transfer unpin' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
@@ -56,7 +56,7 @@ _ostraka() {
     'backup restore') words='--at --cacert --cert --db --endpoint --help --http --key --keyspace --password --password-file --point --spool --tls' ;;
     'import') words='--cacert --cert --endpoint --finish --follow --help --key --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls' ;;
     'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --tls' ;;
-    'bench') words='--backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;
+    'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;
     'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
     'check') words='--help --json --level --model' ;;
     'lab') words='--help list run serve show' ;;

@@ -142,6 +142,7 @@ ostraka_module(
   TESTS
     addresses_test.cc
     channels_test.cc
+    client_sessions_test.cc
     clock_report_test.cc
     cluster_test.cc
     cutting_test.cc

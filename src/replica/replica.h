@@ -58,6 +58,7 @@ class Read {
 
   base::Buffer command;  // encoded, read-only
   ReadKind kind = ReadKind::linearizable;
+  bool heeds_claims = false;  // though it is `stale`: refused where a transaction has staged
   base::Duration max_staleness;
 
   // Called exactly once unless cancelled, possibly from within read(). The results are valid during

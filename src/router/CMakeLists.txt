@@ -26,6 +26,7 @@ ostraka_module(
     internal/leader_side.cc
     internal/open_transaction.cc
     internal/read_path.cc
+    internal/read_path_sessions.cc
     internal/read_scatter.cc
     internal/read_spread.cc
     internal/reads_in_log.cc
@@ -55,6 +56,7 @@ ostraka_module(
     cluster_router.h
     node_router.h
     router.h
+    session_mark.h
     shard.h
     shard_map.h
     waiter.h

@@ -13,6 +13,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "model/shard.h"
+#include "router/session_mark.h"
 #include "router/waiter.h"
 
 #include <cstdint>
@@ -32,10 +33,14 @@ enum class ConsistencyKind : std::uint8_t {
 
 struct Consistency {
   ConsistencyKind kind = ConsistencyKind::linearizable;
+  bool is_marked = false;  // the router's answer: `mark` has all that the read saw
   base::Duration max_staleness;
   // Who asks: the same number for all connections of one client machine. For keyspaces whose reads
   // are spread by it.
   std::uint64_t source = 0;
+  // Of the client's session, if it has one; outlives the call. When the leader has answered in the
+  // place of a copy, the router may say so in `kind`.
+  SessionMark* mark = nullptr;
 };
 
 // A call in flight. The gateway owns it and keeps it until complete() was called; no allocation per

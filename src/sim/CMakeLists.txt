@@ -11,6 +11,7 @@ set(scenario_names
     cut_steps
     d1_ack_power
     e10_next_version
+    e2_sessions
     e3_pairs
     e4_calm
     e5_lease_resets
@@ -184,6 +185,7 @@ ostraka_module(
     internal/rival_workload.cc
     internal/rotten_engine.cc
     internal/scripted_workload.cc
+    internal/session_workload.cc
     internal/shard_faults.cc
     internal/spread_workload.cc
     internal/topologies.cc
@@ -252,6 +254,7 @@ ostraka_module(
     internal/rival_workload.h
     internal/rotten_engine.h
     internal/scripted_workload.h
+    internal/session_workload.h
     internal/shard_faults.h
     internal/spread_workload.h
     internal/topologies.h

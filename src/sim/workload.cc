@@ -15,6 +15,7 @@
 #include "sim/internal/recorded_workload.h"
 #include "sim/internal/rival_workload.h"
 #include "sim/internal/scripted_workload.h"
+#include "sim/internal/session_workload.h"
 #include "sim/internal/twin_workload.h"
 #include "sim/internal/walk_workload.h"
 
@@ -146,6 +147,15 @@ internal::SpreadOptions with_snapshots(internal::SpreadOptions options, Paramete
   return options;
 }
 
+internal::SessionOptions session_options(Parameters& rest) {
+  internal::SessionOptions options;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = std::max(2U, take_count(rest, "keys", options.keys));
+  options.databases = take_databases(rest);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  return options;
+}
+
 std::unique_ptr<Workload> make_of_past(World& world, const std::string& name, Parameters& rest) {
   if (name == "pasts") {
     const internal::PastOptions past{.kept_ms = take_number(rest, "kept_ms", 3'600'000),
@@ -241,6 +251,9 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
   }
   if (name == "walks") {
     return std::make_unique<internal::WalkWorkload>(world, walk_options(rest));
+  }
+  if (name == "sessions") {
+    return std::make_unique<internal::SessionWorkload>(world, session_options(rest));
   }
   if (name == "flood") {
     return std::make_unique<internal::FloodWorkload>(world, flood_options(rest));

@@ -70,6 +70,7 @@ ostraka_module(
     internal/local_command.cc
     internal/local_config.cc
     internal/local_connection.cc
+    internal/local_guarantees.cc
     internal/local_info.cc
     internal/local_memory.cc
     internal/local_pubsub.cc
@@ -116,6 +117,7 @@ ostraka_module(
     internal/walk.cc
     script_runner.cc
     server.cc
+    session_token.cc
     statistics.cc
     stored_code.cc
   HEADERS
@@ -129,6 +131,7 @@ ostraka_module(
     script_runner.h
     server.h
     server_info.h
+    session_token.h
     statistics.h
     stored_code.h
     users.h
@@ -154,9 +157,11 @@ ostraka_module(
     internal/geo.h
     internal/geo_search.h
     internal/geo_words.h
+    internal/guarantees.h
     internal/handlers.h
     internal/info_at_rest.h
     internal/job.h
+    internal/job_call.h
     internal/key_specs.h
     internal/latency_events.h
     internal/local.h
@@ -204,6 +209,7 @@ ostraka_module(
     field_expiry_test.cc
     function_test.cc
     geo_test.cc
+    guarantees_test.cc
     hyperloglogs_test.cc
     key_events_test.cc
     lists_test.cc
@@ -226,5 +232,5 @@ ostraka_module(
     transaction_test.cc
     users_test.cc
   TEST_DEPS engine_memory kv script sim_ports
-  FUZZ client_fuzz.cc script_fuzz.cc
+  FUZZ client_fuzz.cc script_fuzz.cc session_token_fuzz.cc
   FUZZ_SOURCES test_shards.cc test_world.cc)

@@ -7,11 +7,13 @@
 #include "base/result.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
+#include "model/replication.h"
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::kv {
@@ -83,6 +85,12 @@ class DumpRequest {
   [[nodiscard]] virtual base::Result<std::unique_ptr<kv::Dump>> take() = 0;
 };
 
+// Numbers that tell nothing but whether two are the same.
+struct ProcessNames {
+  std::uint64_t cluster = 0;
+  std::uint64_t process = 0;  // another one for each start of each node
+};
+
 class ServerInfo {
  public:
   ServerInfo() = default;
@@ -98,6 +106,13 @@ class ServerInfo {
   }
   // The node has just started and may not know the version yet.
   [[nodiscard]] virtual bool is_catching_up() { return false; }
+  [[nodiscard]] virtual ProcessNames process_names() { return {}; }
+  [[nodiscard]] virtual std::string_view consensus_engine() { return "raft"; }
+  // None: there is no such keyspace.
+  [[nodiscard]] virtual std::optional<model::Replication> replication_of(
+      model::KeyspaceId /*keyspace*/) {
+    return model::Replication();
+  }
   // Ends the scripts that run where this node leads; false: there is none.
   virtual bool kill_scripts() { return false; }
   // For INFO keyspace: of databases 0, 1, …, as far as that is known without walking now.

@@ -1,5 +1,6 @@
 #include "node/internal/reporting.h"
 
+#include "base/hash.h"
 #include "node/cluster.h"
 #include "node/internal/home_dump.h"
 #include "node/internal/peer_watch.h"
@@ -92,6 +93,21 @@ bool Reporting::is_catching_up() {
   }
   has_caught_up_ = !home->leader().is_none() && home->applied() >= end_at_start_;
   return !has_caught_up_;
+}
+
+// Hashed: they go into cookies.
+gateway::resp::ProcessNames Reporting::process_names() {
+  return {
+      .cluster = base::hash64("cluster", node_.identity.cluster.value()),
+      .process = base::hash64("process", node_.options.seed ^ node_.identity.incarnation.value())};
+}
+
+std::optional<model::Replication> Reporting::replication_of(model::KeyspaceId keyspace) {
+  if (!model::is_partitioned(keyspace)) {
+    return model::Replication();
+  }
+  const model::KeyspaceRecord* const record = node_.parts.router()->map().keyspace(keyspace);
+  return record == nullptr ? std::nullopt : std::optional(record->replication);
 }
 
 bool Reporting::kill_scripts() {

@@ -11,7 +11,9 @@
 #include "node/internal/node_status.h"
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::node {
@@ -24,6 +26,10 @@ class Reporting final : public gateway::resp::ServerInfo {
   [[nodiscard]] gateway::resp::ServerFacts facts() override;
   [[nodiscard]] model::ClusterVersion cluster_version() override;
   [[nodiscard]] bool is_catching_up() override;
+  [[nodiscard]] gateway::resp::ProcessNames process_names() override;
+  [[nodiscard]] std::string_view consensus_engine() override { return node_.engine->name; }
+  [[nodiscard]] std::optional<model::Replication> replication_of(
+      model::KeyspaceId keyspace) override;
   bool kill_scripts() override;
   [[nodiscard]] std::vector<gateway::resp::DatabaseFacts> databases() override;
   [[nodiscard]] gateway::resp::ScriptFacts scripts() override;

@@ -221,7 +221,8 @@ void Reads::serve(Read& read) {
   serving_ = &read;
   const base::Status status = env_.state_machine.read(
       read.command.view(), result, follows_clock(read) ? this : nullptr,
-      read.kind == ReadKind::stale ? kv::Claimed::ignored : kv::Claimed::heeded);
+      read.kind == ReadKind::stale && !read.heeds_claims ? kv::Claimed::ignored
+                                                         : kv::Claimed::heeded);
   if (!status.has_value() && status.error().code == base::ErrorCode::too_stale &&
       env_.driver.leads()) {
     result_ = std::move(result);

@@ -56,6 +56,12 @@ void ReadPath::submit(ClientSession& session, Call& call) {
 
 void ReadPath::start(ReadSlot& slot) {
   const ConsistencyKind kind = slot.call->consistency.kind;
+  if (kind != ConsistencyKind::linearizable) {
+    slot.heeds_claims = false;
+    if (slot.call->consistency.mark != nullptr && ask_for_session(slot)) {
+      return;
+    }
+  }
   if (kind == ConsistencyKind::bounded_staleness && spread_ != nullptr && !slot.redirected &&
       ask_any(slot)) {
     return;
@@ -214,6 +220,12 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
   // bound, and that is all that such reads want.
   if (slot.session->first_read != &slot && !is_spread) {
     slot.where = ReadSlot::Where::parked;
+    slot.redirected = true;
+    return;
+  }
+  if (slot.call->consistency.mark != nullptr && !takes_for_session(slot)) [[unlikely]] {
+    slot.redirected = true;
+    queue(slot);
     return;
   }
   end(slot, results);

@@ -42,6 +42,8 @@ struct ReadSlot final : replica::Read {
   // By the spread: whose copy was asked; none: nobody's, or it has answered.
   model::NodeId asked = {};
   base::Instant asked_at = {};
+  // Of a session's read: the copy here was asked for all commits up to then.
+  std::optional<base::Instant> fresh_for;
   std::uint64_t number = 0;  // in the ring, when sent
   std::size_t position = 0;  // in the list of active slots
 };
@@ -78,6 +80,14 @@ class ReadPath {
   void settle(ReadSlot& slot, bool answered);
   // Of those that were sent to copies: whom `is_over` says so about is done by the leader.
   void give_back(const std::function<bool(const ReadSlot&)>& is_over);
+  // Sessions of clients (read_path_sessions.cc).
+  [[nodiscard]] CopyState state_here() const;
+  [[nodiscard]] bool has_last_read(const SessionMark& mark) const;
+  // False: it goes the usual way.
+  [[nodiscard]] bool ask_for_session(ReadSlot& slot);
+  // Notes the answer in the mark. False: it may be older than what the session has seen.
+  [[nodiscard]] bool takes_for_session(ReadSlot& slot);
+
   void send_queued(base::Instant now, model::NodeId leader);
   bool send_batch(model::NodeId leader);
   ReadSlot& take();
@@ -100,6 +110,8 @@ class ReadPath {
   std::unique_ptr<ReadSpread> spread_;
   base::Instant spread_look_at_ = base::Instant::never();  // for copies that do not answer
   std::string frame_;
+  CopyState noticed_;         // of the copy here, by the last read of a session
+  base::Instant noticed_at_;  // by the first one that found it so
 };
 
 }  // namespace ostraka::router

@@ -26,14 +26,14 @@ bool may_be_done(const base::Result<base::ByteView>& results) {
 }
 
 // Reads that any copy may answer are of no one moment anyway, unless one operation needs several
-// keys.
+// keys, or a session must not see an effect without its cause.
 bool needs_transaction(const Call& call, const CommandRoute& route) {
   if (route.walks) {
     return route.wants_all ||
            (!call.read_only && !planted(base::PlantedBug::router_flush_by_shard));
   }
   if (!call.read_only || call.consistency.kind == ConsistencyKind::linearizable ||
-      mixes_keyspaces(call.command.view())) {
+      call.consistency.mark != nullptr || mixes_keyspaces(call.command.view())) {
     return true;
   }
   codec::CommandReader reader(call.command.view());
@@ -212,6 +212,9 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
   } else if (has_come_back(results)) {
     come_back(routed);
   } else {
+    if (part.consistency.mark != nullptr) [[unlikely]] {
+      routed.call->consistency = part.consistency;
+    }
     finish(routed, results);
   }
 }

@@ -20,6 +20,9 @@ void Connection::execute_blocking(const CommandSpec& spec, EncodeFunction encode
   slot.started = server_.executor.now();
   slot.operations = plan.operations();
   slot.read_only = false;
+  slot.consistency = {};
+  client_.note_last(spec.id, slot);
+  client_.last.read_only = !may_write(spec.id);
   blocked_ =
       &server_.blocked->begin(*this, client_, {.id = spec.id, .encode = encode, .words = words});
   blocked_slot_ = &slot;
@@ -64,6 +67,12 @@ void Connection::on_served(Render render, base::Instant began,
 void Connection::on_unblocked(std::string_view error) {
   Slot& slot = end_blocked();
   slot.started = server_.executor.now();
+  if (!error.empty()) {
+    client_.last.failure = base::Certainty::definite;
+  }
+  if (client_.has_session()) {
+    client_.session->mark.catch_up(slot.started);  // it has seen that there was nothing
+  }
   codec::RespWriter reply(slot.reply, slot.protocol);
   if (error.empty()) {
     reply.null_array();

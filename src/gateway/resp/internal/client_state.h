@@ -4,6 +4,7 @@
 #include "base/time.h"
 #include "codec/resp_writer.h"
 #include "gateway/resp/command_table.h"
+#include "gateway/resp/internal/guarantees.h"
 #include "gateway/resp/internal/open_transaction.h"
 #include "gateway/resp/internal/subscriptions.h"
 #include "gateway/resp/internal/tracked_client.h"
@@ -92,6 +93,9 @@ struct ClientState {
   bool blocked = false;             // its command waits (blocked.h, pause.h)
   bool asking = false;              // ASKING: the next command is not redirected
   router::Consistency consistency;  // of reads
+  // Stays when the session ends: calls in flight may point to it.
+  std::unique_ptr<ClientSession> session;
+  LastCommand last;
   TransactionState transaction;
   std::vector<WatchedKey> watched;
   std::unique_ptr<OpenTransaction> open;  // from OSTRAKA.BEGIN to its end
@@ -108,6 +112,28 @@ struct ClientState {
   Watcher* watcher = nullptr;               // the connection
   CopyHolder* holder = nullptr;             // the same
   std::unique_ptr<TrackedClient> tracking;  // null: CLIENT TRACKING is off
+
+  [[nodiscard]] bool has_session() const { return consistency.mark != nullptr; }
+  // A session goes on.
+  void read_with(const router::Consistency& wanted) {
+    router::SessionMark* const mark = consistency.mark;
+    consistency = wanted;
+    consistency.mark = mark;
+  }
+  // The call is about to be submitted.
+  void note_last(CommandId command, const router::Call& call) {
+    last = {.call = &call,
+            .keyspace = database.keyspace,
+            .id = command,
+            .read_only = call.read_only,
+            .kind = call.consistency.kind,
+            .max_staleness = call.consistency.max_staleness};
+  }
+  void note_failure(const router::Call& call, const base::Error& error) {
+    if (&call == last.call) {
+      last.failure = base::certainty_of(error.code);
+    }
+  }
 
   // The command that was read last is not answered.
   [[nodiscard]] bool is_silent() const {
@@ -128,6 +154,7 @@ struct ClientState {
     database = {};
     no_evict = false;
     consistency = {};
+    last = {};
     sync = {};
     replies = Replies::on;
     transaction.clear();

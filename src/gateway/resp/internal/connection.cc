@@ -2,6 +2,7 @@
 
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/found_keys.h"
+#include "gateway/resp/internal/job_call.h"
 #include "gateway/resp/internal/logins.h"
 #include "gateway/resp/internal/publishing.h"
 #include "gateway/resp/internal/transaction_plan.h"
@@ -19,34 +20,6 @@ constexpr std::size_t kHandOverBytes = 32U << 10;
 constexpr std::size_t kLeftToStreamMax = 256U << 10;
 
 }  // namespace
-
-// The calls of a job, one at a time. Its completion only notes the results: the job goes on in a
-// turn of its own, so that no call is submitted from within the completion of another.
-class Connection::JobCall final : public router::Call {
- public:
-  explicit JobCall(Connection& connection) : connection_(connection) {}
-
-  void complete(const base::Result<base::ByteView>& results) override {
-    if (results.has_value()) {
-      results_ = std::string(*results);
-    } else {
-      results_ = std::unexpected(results.error());
-    }
-    if (connection_.phase_ == Phase::ended) {
-      return;
-    }
-    connection_.server_.executor.post([weak = connection_.weak_from_this()] {
-      if (const auto connection = weak.lock(); connection != nullptr) {
-        connection->resume_job();
-      }
-    });
-  }
-  [[nodiscard]] const base::Result<std::string>& results() const { return results_; }
-
- private:
-  Connection& connection_;
-  base::Result<std::string> results_;
-};
 
 Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& owner,
                        std::unique_ptr<port::Stream> stream, std::uint64_t id)
@@ -165,7 +138,8 @@ void Connection::adjust_in_flight(base::Duration took) {
 
 bool Connection::can_take() const {
   if (phase_ != Phase::open || client_.close_after_reply || running_.job != nullptr ||
-      blocked_ != nullptr || pipeline_.size() >= in_flight_allowed() || share_->waits()) {
+      blocked_ != nullptr || is_held_back_ || pipeline_.size() >= in_flight_allowed() ||
+      share_->waits()) {
     return false;
   }
   const std::size_t output = stream_->pending_bytes() + out_.size();
@@ -442,6 +416,11 @@ void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& res
     largest_reply_ = std::max(results->size(), largest_reply_ - largest_reply_ / 8);
   } else if (strand(slot, results.error())) {
     return;
+  } else {
+    client_.note_failure(slot, results.error());
+  }
+  if (client_.has_session()) [[unlikely]] {
+    follow_session(server_, client_, slot, results);
   }
   if (pipeline_.is_first(slot) && !slot.is_silent) {
     render(slot, results, out_);
@@ -477,6 +456,7 @@ void Connection::take_finished() {
     LocalContext context{.server = server_, .client = client_};
     const base::Instant began = server_.executor.now();  // waiting for its turn does not count
     handler_of(slot->id).local(context, words, writer);
+    is_held_back_ = is_held_back_ && !handler_of(slot->id).holds_back;
     account(slot->id, began, reply, slot);
     slot->reply = std::move(reply);
     slot->done = true;
@@ -552,6 +532,9 @@ void Connection::run_job(JobNext next) {
     call.command = base::Buffer::take(builder_.take());
     call.consistency = running_.job->needs_latest() ? router::Consistency() : client_.consistency;
     call.deadline = running_.deadline;
+    client_.note_last(running_.slot->id, call);
+    // The call of a commit is empty, whatever the transaction has written.
+    client_.last.read_only = call.read_only && running_.slot->id != CommandId::ostraka_commit;
     (running_.job->calls_beside_open() ? *session_ : session_for(running_.slot->id)).submit(call);
     return;
   }

@@ -228,6 +228,7 @@ class Connection final : public port::StreamHandler,
   bool processing_ = false;  // on_bytes is on the stack: it flushes
   bool reading_stopped_ = false;
   bool is_paused_ = false;          // the next request waits for the end of a pause
+  bool is_held_back_ = false;       // or for the command in front of it (Handler::holds_back)
   bool flushes_later_ = false;      // at the end of the turn, for messages
   bool refused_ = false;            // a command found the server draining: the connection ends soon
   std::size_t held_bytes_ = 0;      // presented and not consumed

@@ -194,6 +194,9 @@ std::string Connection::refusal_of_shards(const CommandSpec& spec, Arguments wor
     return {};
   }
   std::string refusal = missing_database(server_, client_.database);
+  if (refusal.empty() && client_.has_session()) [[unlikely]] {
+    refusal = refusal_in_session(server_, client_.database);
+  }
   // Queued commands are looked at together by EXEC; clients of Redis Cluster expect it at once.
   if (refusal.empty() && !spans_shards(server_) &&
       (!client_.transaction.active || server_.options.cluster != nullptr)) {
@@ -236,6 +239,7 @@ void Connection::refuse_busy(const CommandSpec& spec) {
   if (client_.open != nullptr) [[unlikely]] {
     client_.open->fail(error_reply({base::ErrorCode::busy, {}}, Effect::may_write));
   }
+  client_.last = {.id = spec.id, .failure = base::Certainty::definite};
   ++server_.statistics.of(spec.id).rejected;
   server_.statistics.count_error(kReply);
   reply_in_turn(kReply);
@@ -316,6 +320,7 @@ void Connection::postpone(const CommandSpec& spec, Arguments words) {
   Slot& slot = begin_slot(spec.id);
   slot.is_silent = client_.is_silent() && !is_subscription(spec.id);
   slot.postponed.assign(words.begin(), words.end());
+  is_held_back_ = handler_of(spec.id).holds_back;
   slot.request.keep(request_, words);
 }
 
@@ -363,6 +368,7 @@ void Connection::submit(Slot& slot, std::string command, bool read_only) {
   slot.read_only = read_only;
   slot.consistency = client_.consistency;
   slot.deadline = slot.started + server_.options.call_deadline;
+  client_.note_last(slot.id, slot);
   submitted_ = &slot;
   session_for(slot.id).submit(slot);
   submitted_ = nullptr;

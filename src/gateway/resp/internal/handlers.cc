@@ -38,6 +38,10 @@ class Table {
     local(id, function);
     at(id).in_turn = true;
   }
+  constexpr void local_alone(CommandId id, LocalFunction function) {
+    local_in_turn(id, function);
+    at(id).holds_back = true;
+  }
   [[nodiscard]] constexpr const Handlers& handlers() const { return handlers_; }
 
  private:
@@ -282,6 +286,8 @@ constexpr void add_cluster(Table& table) {
   table.local(CommandId::cluster_shards, answer_cluster_shards);
   table.local(CommandId::cluster_slaves, answer_cluster_replicas);
   table.local(CommandId::cluster_slots, answer_cluster_slots);
+  table.local_alone(CommandId::ostraka_last, answer_last);
+  table.local_alone(CommandId::ostraka_session, answer_session);
   table.local(CommandId::readonly, answer_readonly);
   table.local(CommandId::readwrite, answer_readwrite);
 }

@@ -26,6 +26,8 @@ struct Handler {
   bool (*blocks_with)(Arguments) = nullptr;
   // A local command that others can see: not before everything in front of it is done.
   bool in_turn = false;
+  // The same, and nothing behind it begins before it is done.
+  bool holds_back = false;
 };
 
 [[nodiscard]] const Handler& handler_of(CommandId id);

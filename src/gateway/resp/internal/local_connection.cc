@@ -173,7 +173,7 @@ void answer_readonly(LocalContext& context, Arguments words, RespWriter& reply) 
     return;
   }
   if (words.size() == 2 && equals_ignoring_case(words[1], "any")) {
-    context.client.consistency = {.kind = router::ConsistencyKind::stale, .max_staleness = {}};
+    context.client.read_with({.kind = router::ConsistencyKind::stale, .max_staleness = {}});
     reply.simple("OK");
     return;
   }
@@ -186,14 +186,14 @@ void answer_readonly(LocalContext& context, Arguments words, RespWriter& reply) 
     }
     bound = base::Duration::milliseconds(*milliseconds);
   }
-  context.client.consistency = {.kind = router::ConsistencyKind::bounded_staleness,
-                                .max_staleness = bound,
-                                .source = source_of(context.client.address)};
+  context.client.read_with({.kind = router::ConsistencyKind::bounded_staleness,
+                            .max_staleness = bound,
+                            .source = source_of(context.client.address)});
   reply.simple("OK");
 }
 
 void answer_readwrite(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  context.client.consistency = {};
+  context.client.read_with({});
   reply.simple("OK");
 }
 

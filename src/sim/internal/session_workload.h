@@ -1,0 +1,49 @@
+// Users of a web site: each request goes to some node, and brings the token of the one before.
+// Reads may be answered by any copy, however old (READONLY ANY). Tokens get lost or damaged, and
+// some are of the future or of another cluster. The history must be sequentially consistent.
+#pragma once
+
+#include "check/history.h"
+#include "sim/internal/client_workload.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::sim::internal {
+
+struct SessionOptions {
+  std::uint32_t clients = 5;
+  std::uint32_t keys = 4;  // of each database
+  std::vector<std::uint32_t> databases = {0};
+  std::int64_t think_ms_max = 20;
+};
+
+class SessionWorkload final : public ClientWorkload {
+ public:
+  SessionWorkload(World& world, SessionOptions options);
+  void start() override;
+  [[nodiscard]] std::string judge() override;
+  [[nodiscard]] std::uint64_t writes_ok() const override { return writes_ok_; }
+
+ private:
+  struct User {
+    std::vector<std::unique_ptr<Client>> connections;  // one for each database
+    std::string token;
+  };
+
+  void request(std::size_t user);
+  [[nodiscard]] std::string as_presented(const std::string& token);
+  // One command on the keys with these numbers.
+  void issue(std::size_t user, std::size_t database, bool writes,
+             const std::vector<std::uint64_t>& keys);
+  void finish(std::size_t first, std::size_t count, const Reply& reply);
+
+  SessionOptions options_;
+  std::vector<User> users_;
+  std::vector<check::Operation> history_;
+  std::vector<bool> failed_;
+  std::uint64_t writes_ok_ = 0;
+};
+
+}  // namespace ostraka::sim::internal
