@@ -1,9 +1,12 @@
 // Sessions of clients at a node whose copies are cut off from their leaders.
+#include "gateway/resp/session_token.h"
 #include "node/redis_world_test.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
+#include <memory>
 #include <string>
 
 namespace ostraka::node::testing {
@@ -110,6 +113,74 @@ TEST_F(ClientSessionsTest, TheOtherMeansAskTheLeaderAlwaysOrAfterAWrite) {
   scheduler_.run_until(scheduler_.now() + Duration::milliseconds(1'100));
   EXPECT_THAT(pipeline(2, {"OSTRAKA.COMMIT", "OSTRAKA.LAST"}).back(), HasSubstr("quorum majority"));
   EXPECT_THAT(consistency_of_read(2), HasSubstr("consistency linearizable"));
+}
+
+TEST_F(ClientSessionsTest, AReadThatFollowsADatabaseToItsShardsTakesTheSessionFurther) {
+  const std::size_t home = leader().value_or(0);
+  const std::size_t late = (home + 1) % 3;
+  ASSERT_EQ(pipeline(late, {"SELECT 0", "MSET a 2 z 2"}), (Lines{"OK", "OK"}));
+  // Its copy of the home shard has to catch up for the read, and then has the keys no more.
+  send(late, {"OSTRAKA.SESSION SET \"\"", "MGET a z", "OSTRAKA.SESSION GET"});
+  scheduler_.pause(machines_[late]->executor->owner(), scheduler_.now() + Duration::seconds(3));
+  ASSERT_THAT(post(home, "keyspace/alter", R"({"name":"0","partition":"range","split_at":["m"]})"),
+              HasSubstr(" 200 "));
+  const Lines replies = answers(late, 3);
+  EXPECT_EQ(replies[1], "2 2");
+  const auto token = gateway::resp::decode_token(replies[2]);
+  ASSERT_TRUE(token.has_value());
+  EXPECT_TRUE(token->last_read.shard.is_none()) << "it stands where the read was turned away";
+}
+
+TEST_F(ClientSessionsTest, AClusterThatIsMadeAnewAtTheSameAddressesIsAnotherOne) {
+  ASSERT_EQ(pipeline(0, {"SELECT 0", "SET k seen"}), (Lines{"OK", "OK"}));
+  ASSERT_EQ(read_with(0, "\"\"", "GET k"), "seen");
+  const std::string token = token_of(0);
+  const std::uint64_t reached = replica(0)->applied().value();
+  for (RedisClient& client : clients_) {
+    client.close();
+  }
+  clients_.clear();
+  for (std::size_t i = 0; i < 3; ++i) {
+    machines_[i]->crash();
+    machines_[i]->disk = std::make_unique<sim_ports::SimDisk>();
+  }
+  start_cluster();
+  for (std::size_t i = 0; i < 3; ++i) {
+    connect(i);
+  }
+  // A restore that has come further in its log than the token, but not yet to the key.
+  while (replica(2)->applied().value() <= reached) {
+    write_at_first("SET other 1");
+  }
+  cut_third_off();
+  write_at_first("SET k seen");
+  ASSERT_EQ(pipeline(2, {"READONLY ANY", "GET k"}), (Lines{"OK", ""}));
+  EXPECT_THAT(read_with(2, token, "GET k"), StartsWith("-"));
+}
+
+TEST_F(ClientSessionsTest, LastPromisesOfATransactionWhatItsEndHasDone) {
+  const auto last_of = [this](Lines lines) {
+    lines.emplace_back("OSTRAKA.LAST");
+    return pipeline(0, lines).back();
+  };
+  EXPECT_EQ(last_of({"OSTRAKA.BEGIN", "SET a 2", "OSTRAKA.ROLLBACK"}),
+            "command ostraka.rollback outcome not-done");
+  EXPECT_EQ(last_of({"OSTRAKA.BEGIN SNAPSHOT", "GET a", "OSTRAKA.ROLLBACK"}),
+            "command ostraka.rollback outcome not-done");
+  EXPECT_EQ(last_of({"OSTRAKA.BEGIN", "SET a 2", "FLUSHDB", "OSTRAKA.COMMIT"}),
+            "command ostraka.commit outcome not-done");
+  EXPECT_THAT(last_of({"OSTRAKA.BEGIN", "GET a", "OSTRAKA.COMMIT"}),
+              HasSubstr("quorum leader consistency linearizable staleness-ms 0"));
+  EXPECT_THAT(last_of({"OSTRAKA.BEGIN SNAPSHOT", "GET a", "OSTRAKA.COMMIT"}),
+              HasSubstr("quorum leader consistency snapshot staleness-ms -1"));
+  EXPECT_THAT(last_of({"OSTRAKA.BEGIN SNAPSHOT", "SET a 2", "GET b", "OSTRAKA.COMMIT"}),
+              HasSubstr("quorum majority consistency snapshot staleness-ms -1"));
+
+  ASSERT_EQ(pipeline(2, {"OSTRAKA.BEGIN", "SET a 3"}), (Lines{"OK", "OK"}));
+  ASSERT_EQ(say(2, "INCR b"), "2");
+  ASSERT_EQ(say(0, "SET b 5"), "OK");
+  EXPECT_EQ(pipeline(2, {"OSTRAKA.COMMIT", "OSTRAKA.LAST"}).back(),
+            "command ostraka.commit outcome not-done");
 }
 
 }  // namespace

@@ -7,7 +7,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <string>
+#include <vector>
 
 namespace ostraka::node {
 namespace {
@@ -126,6 +128,33 @@ TEST(ReplicationPromises, FollowFromTheNumbers) {
   EXPECT_THAT(of("leaderless", "").read, HasSubstr("R + W > N (2 + 2 > 3)"));
   EXPECT_THAT(of("leaderless", R"(,"read_quorum":1)").read, HasSubstr("an older value"));
   EXPECT_THAT(of("leaderless", R"(,"write_quorum":1)").loss, HasSubstr("only it had"));
+}
+
+TEST(ReplicationPromises, AreThoseOfTheShardWithTheFewestVoters) {
+  const auto shown = [](const std::string& kind, const std::vector<std::uint32_t>& voters) {
+    const model::KeyspaceRecord keyspace = record_replicated_by(kind, R"(,"replicas":3)");
+    model::Directory directory;
+    placement::Picture picture;
+    for (const std::uint32_t count : voters) {
+      model::ShardRecord& record = directory.shards.emplace_back();
+      record.id = model::ShardId(directory.shards.size() + 1);
+      record.bounds.keyspace = keyspace.id;
+      placement::ShardPicture& shard = picture.shards.emplace_back();
+      shard.id = record.id;
+      for (std::uint32_t node = 1; node <= 3; ++node) {
+        shard.replicas.push_back({.node = model::NodeId(node), .voter = node <= count});
+      }
+    }
+    const NameOfNode name_of = [](model::NodeId) { return std::string("n"); };
+    return view_of(keyspace, directory, {}, picture, name_of)["promises"].dump();
+  };
+  EXPECT_THAT(shown("consensus", {3, 3}), HasSubstr(R"("2 of 3 copies have it on disk")"));
+  EXPECT_THAT(shown("consensus", {3, 1, 3}), HasSubstr("the only copy has it on disk (3 wanted)"));
+  EXPECT_THAT(shown("consensus", {2}), HasSubstr("2 of 2 copies have it on disk (3 wanted)"));
+  EXPECT_THAT(shown("consensus", {2}), HasSubstr("at most 1 copy"));
+  for (const char* kind : {"consensus", "primary-backup", "chain"}) {
+    EXPECT_THAT(shown(kind, {1}), HasSubstr("all keys of its shards")) << kind;
+  }
 }
 
 }  // namespace

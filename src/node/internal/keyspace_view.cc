@@ -11,7 +11,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <utility>
 
 namespace ostraka::node {
@@ -175,6 +177,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
   Json shards = Json::array();
   std::uint64_t bytes = 0;
   std::uint64_t operations = 0;
+  int fewest_voters = keyspace.replicas;
   for (const model::ShardRecord& shard : directory.shards) {
     if (shard.bounds.keyspace != keyspace.id || shard.expected || shard.merged) {
       continue;
@@ -185,6 +188,11 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
     const ShardReport* report = known == heard.end() ? nullptr : &known->second.report;
     bytes += report == nullptr ? 0 : report->bytes;
     operations += is_led && report != nullptr ? report->operations : 0;
+    const std::ptrdiff_t voters =
+        seen == picture.shards.end()
+            ? std::ssize(shard.holders)
+            : std::ranges::count_if(seen->replicas, &ReplicaPicture::voter);
+    fewest_voters = std::min(fewest_voters, static_cast<int>(voters));
     Json copies = Json::array();
     for (const model::Holder& holder : shard.holders) {
       copies.push_back(name_of(holder.node));
@@ -201,7 +209,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
                           : troubles_of(*seen, keyspace, picture, name_of)}});
   }
   Json view = definition_of(keyspace);
-  const Promises promises = promises_of(keyspace);
+  const Promises promises = promises_of(keyspace, fewest_voters);
   view["promises"] = {{"write", promises.write},
                       {"read", promises.read},
                       {"loss", promises.loss},

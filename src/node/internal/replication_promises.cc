@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <cstdint>
+
 namespace ostraka::node {
 namespace {
 
@@ -31,7 +34,7 @@ Promises promises_of_consensus(int copies) {
   const int majority = copies / 2 + 1;
   return {.write = fmt::format("{} of {} copies have it on disk", majority, copies),
           .read = kReturnsLatest,
-          .loss = nothing_lost_with(copies - majority),
+          .loss = nothing_lost_with(std::max(copies - majority, 1)),
           .outage = fmt::format("the shards that it led, for one election time-out; a shard with "
                                 "fewer than {} copies, until they are back",
                                 majority)};
@@ -39,7 +42,8 @@ Promises promises_of_consensus(int copies) {
 
 Promises promises_of_backups(int copies, const model::Replication& chosen) {
   const int backups = copies - 1;
-  const int waited_for = chosen.synchronous == 0 ? backups : chosen.synchronous;
+  const int waited_for =
+      chosen.synchronous == 0 ? backups : std::min<int>(chosen.synchronous, backups);
   const std::string write = fmt::format(
       "the primary and {} have it on disk",
       backups == 1 ? "its backup" : fmt::format("{} of its {} backups", waited_for, backups));
@@ -120,6 +124,18 @@ Promises promises_of(const model::KeyspaceRecord& keyspace) {
       break;
   }
   return promises_of_consensus(keyspace.replicas);
+}
+
+Promises promises_of(const model::KeyspaceRecord& keyspace, int voters) {
+  if (voters >= keyspace.replicas) {
+    return promises_of(keyspace);
+  }
+  model::KeyspaceRecord as_it_is = keyspace;
+  as_it_is.replicas = static_cast<std::uint8_t>(voters);
+  // A lone copy is the same under every kind.
+  Promises promises = voters <= 1 ? promises_of_consensus(1) : promises_of(as_it_is);
+  promises.write += fmt::format(" ({} wanted)", keyspace.replicas);
+  return promises;
 }
 
 }  // namespace ostraka::node

@@ -18,5 +18,7 @@ struct Promises {
 
 // Of a keyspace that has all of its copies.
 [[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace);
+// Of one in shards, of which one has no more than so many voters.
+[[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace, int voters);
 
 }  // namespace ostraka::node

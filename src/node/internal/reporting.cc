@@ -97,8 +97,14 @@ bool Reporting::is_catching_up() {
 
 // Hashed: they go into cookies.
 gateway::resp::ProcessNames Reporting::process_names() {
+  // A cluster that is made anew under the old names and addresses has the old identifier, but other
+  // disks. Nodes that differ about the first voter's only take each other's tokens as lost.
+  const std::vector<model::Member>& voters = node_.members().voters;
+  const model::Incarnation disk = voters.empty() || voters.front().incarnation.is_none()
+                                      ? node_.identity.incarnation
+                                      : voters.front().incarnation;
   return {
-      .cluster = base::hash64("cluster", node_.identity.cluster.value()),
+      .cluster = base::hash64("cluster", node_.identity.cluster.value() ^ disk.value()),
       .process = base::hash64("process", node_.options.seed ^ node_.identity.incarnation.value())};
 }
 

@@ -533,8 +533,10 @@ void Connection::run_job(JobNext next) {
     call.consistency = running_.job->needs_latest() ? router::Consistency() : client_.consistency;
     call.deadline = running_.deadline;
     client_.note_last(running_.slot->id, call);
-    // The call of a commit is empty, whatever the transaction has written.
-    client_.last.read_only = call.read_only && running_.slot->id != CommandId::ostraka_commit;
+    if (running_.slot->id == CommandId::ostraka_commit) {  // its call says nothing of what it does
+      client_.last.read_only = !client_.open->may_have_written();
+      client_.last.is_of_snapshot = client_.open->is_snapshot();
+    }
     (running_.job->calls_beside_open() ? *session_ : session_for(running_.slot->id)).submit(call);
     return;
   }

@@ -134,8 +134,8 @@ LastPromise promise_of_last(const LastCommand& last, const model::Replication& r
   }
   if (!last.read_only || last.kind == ConsistencyKind::linearizable) {
     return {.quorum = last.read_only ? "leader" : quorum_of_last_write(replication),
-            .consistency = "linearizable",
-            .staleness = base::Duration()};
+            .consistency = last.is_of_snapshot ? "snapshot" : "linearizable",
+            .staleness = last.is_of_snapshot ? std::nullopt : std::optional(base::Duration())};
   }
   const bool is_bounded = last.kind == ConsistencyKind::bounded_staleness;
   return {.quorum = "one",

@@ -142,6 +142,7 @@ void Connection::send_stranded() {
       on_complete(slot, base::fail(base::ErrorCode::database_moves));
     } else {
       slot.command = base::Buffer::take(*std::move(command));
+      slot.consistency.is_marked = false;  // that was of the answer that turned it away
       session_->submit(slot);
     }
   }

@@ -58,6 +58,12 @@ void end_uncommitted(ClientState& client) {
   client.open.reset();
 }
 
+// No call has told OSTRAKA.LAST of this end, and the commands before it promise nothing any more.
+void drop_open(ClientState& client, CommandId by) {
+  end_uncommitted(client);
+  client.last = {.id = by, .failure = base::Certainty::definite};
+}
+
 bool ends_open(CommandId id) {
   return id == CommandId::ostraka_commit || id == CommandId::ostraka_rollback ||
          id == CommandId::reset || id == CommandId::quit;
@@ -90,7 +96,7 @@ class CommitJob final : public Job {
     }
     if (open->has_failed()) {
       context.reply.error(open->refusal());
-      end_uncommitted(context.client);
+      drop_open(context.client, CommandId::ostraka_commit);
       return JobNext::done;
     }
     open->commit_next();
@@ -107,6 +113,7 @@ class CommitJob final : public Job {
   }
 
   void abandoned(JobContext& context) override { end_uncommitted(context.client); }
+  bool needs_latest() const override { return true; }  // READONLY has no say in a transaction
 };
 
 }  // namespace
@@ -141,7 +148,7 @@ void answer_rollback(LocalContext& context, Arguments /*words*/, codec::RespWrit
     reply.error("ERR OSTRAKA.ROLLBACK without OSTRAKA.BEGIN");
     return;
   }
-  end_uncommitted(context.client);
+  drop_open(context.client, CommandId::ostraka_rollback);
   reply.simple("OK");
 }
 

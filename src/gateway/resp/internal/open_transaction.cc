@@ -31,6 +31,7 @@ void OpenTransaction::submit(router::Call& call) {
   if (commits_) {
     transaction_->commit(*this);
   } else {
+    may_have_written_ = may_have_written_ || (!read_only && !terms_.is_read_only);
     transaction_->submit(*this);
   }
 }

@@ -50,6 +50,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   [[nodiscard]] const std::string& refusal() const { return refusal_; }
   [[nodiscard]] bool is_read_only() const { return terms_.is_read_only; }
   [[nodiscard]] bool is_snapshot() const { return terms_.is_snapshot; }
+  [[nodiscard]] bool may_have_written() const { return may_have_written_; }
 
   // `messages`: codec::append() of each. False: they are too many, and it has failed.
   [[nodiscard]] bool hold_back(base::ByteView messages);
@@ -69,6 +70,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   std::string refusal_;
   std::string messages_;
   bool commits_ = false;
+  bool may_have_written_ = false;
   bool has_seen_move_ = false;
   router::Call* call_ = nullptr;                      // for which this one is under way
   std::unique_ptr<router::Transaction> transaction_;  // null: it has failed
