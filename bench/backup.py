@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""What clients notice of `ostraka backup create`: their p99 at a fixed rate before, during and
-after a full backup, and how long that and its restore take. Needs a machine that does nothing else.
+"""What clients notice of `ostraka backup create`: their p99 at a fixed rate with and without it,
+and how long a full backup and its restore take. Needs a machine that does nothing else.
 """
 import argparse
 import os
@@ -14,7 +14,8 @@ from typing import Any
 import shards
 import systems
 
-SLICE_SECONDS = 5  # of each load; the backup ends within the last one, which is not judged
+SLICE_SECONDS = 5  # of each load
+IDLE_CORES = 0.15  # of all nodes together
 
 
 def tool(system: Any, *words: object) -> subprocess.Popen[str]:
@@ -49,29 +50,60 @@ def show(title: str, slices: list[float]) -> float:
     return median
 
 
+def settle(system: Any) -> None:
+    """The engines merge what was loaded, for minutes; that would be measured instead."""
+    before = -1.0
+    while (now := sum(system.cpu_seconds())) - before > IDLE_CORES * SLICE_SECONDS:
+        before = now
+        time.sleep(SLICE_SECONDS)
+
+
+def create(args: argparse.Namespace, system: Any, folder: str) -> subprocess.Popen[str]:
+    pace = () if args.rate_mb is None else ("--rate-mb", args.rate_mb)
+    return tool(system, "create", folder, "--lease", SLICE_SECONDS, *pace)
+
+
+def in_turn(args: argparse.Namespace, system: Any) -> None:
+    """Backups that are broken off: during a whole one the machine's speed drifts by more than the
+    backup costs."""
+    without, during = [p99_ms(args, system)], []
+    for _ in range(args.rounds):
+        with tempfile.TemporaryDirectory(dir=args.data) as folder:
+            backup = create(args, system, os.path.join(folder, "backup"))
+            during.append(p99_ms(args, system))
+            if backup.poll() is not None:
+                sys.exit("the backup was over too soon: take more --keys")
+            backup.kill()
+            backup.communicate()
+        p99_ms(args, system)  # the lease ends, and former values are removed
+        without.append(p99_ms(args, system))
+    show("without", without)
+    show("with a backup", during)
+    ratios = [each / statistics.mean(without[i:i + 2]) for i, each in enumerate(during)]
+    print(f"against the loads before and after: {statistics.median(ratios):.2f} "
+          f"({min(ratios):.2f} to {max(ratios):.2f})", flush=True)
+
+
+def whole(args: argparse.Namespace, system: Any, folder: str) -> None:
+    began = time.monotonic()
+    backup = create(args, system, folder)
+    during = []
+    while backup.poll() is None:
+        during.append(p99_ms(args, system))
+    print(f"{said(backup)}; within {time.monotonic() - began:.0f} s")
+    show("during a whole backup", during)
+
+
 def measure(args: argparse.Namespace, folder: str) -> None:
     with shards.cluster(args) as system:
         if args.db != 0:
             system.create_keyspace(args.db, 6, *shards.NEVER_CUT)
         load(args, system, "--load", "--pipeline", 16)
-        p99_ms(args, system)  # the engine merges what was loaded
-        without = [p99_ms(args, system) for _ in range(args.slices)]
-        show("before", without)
-        began = time.monotonic()
-        pace = () if args.rate_mb is None else ("--rate-mb", args.rate_mb)
-        backup = tool(system, "create", folder, "--lease", SLICE_SECONDS, *pace)
-        during = []
-        while backup.poll() is None:
-            during.append(p99_ms(args, system))
-        print(f"{said(backup)}; within {time.monotonic() - began:.0f} s")
-        if len(during) < 2:
-            sys.exit("the backup was over too soon: take more --keys")
-        with_backup = show("during", during[:-1])
-        p99_ms(args, system)  # the lease ends, and former values are removed
-        after = [p99_ms(args, system) for _ in range(args.slices)]
-        show("after", after)
-        ratio = with_backup / statistics.median(without + after)
-        print(f"during against before and after: {ratio:.2f}")
+        settle(system)
+        in_turn(args, system)
+        if not args.whole:
+            return
+        whole(args, system, folder)
     with shards.cluster(args) as system:
         began = time.monotonic()
         print(said(tool(system, "restore", folder, "--http", f"127.0.0.1:{system.http[0]}")) +
@@ -83,10 +115,11 @@ def main() -> None:
     parser.add_argument("--keys", type=int, default=10_000_000, help="(10,000,000)")
     parser.add_argument("--db", type=int, default=shards.DATABASE,
                         help="0, or the number of a keyspace of six shards (18)")
-    parser.add_argument("--rate", type=int, default=10_000, help="commands a second (10,000)")
+    parser.add_argument("--rate", type=int, default=2_000, help="commands a second (2,000)")
     parser.add_argument("--read-ratio", type=float, default=0.5, help="(0.5)")
     parser.add_argument("--rate-mb", type=float, help="of the backup (its default)")
-    parser.add_argument("--slices", type=int, default=4, help="loads before and after (4)")
+    parser.add_argument("--rounds", type=int, default=10, help="with and without a backup (10)")
+    parser.add_argument("--whole", action="store_true", help="then a whole one, and its restore")
     parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(dir=args.data) as folder:

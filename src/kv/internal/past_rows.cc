@@ -17,9 +17,9 @@ namespace {
 using codec::RowKind;
 using RowInterval = std::pair<std::string, std::string>;
 
-// About a millisecond of the reactor.
-constexpr std::size_t kToldRowsMax = 2000;
-constexpr std::size_t kToldBytesMax = std::size_t{256} << 10;
+// Clients wait behind each answer: a fraction of a millisecond of the reactor.
+constexpr std::size_t kToldRowsMax = 500;
+constexpr std::size_t kToldBytesMax = std::size_t{64} << 10;
 
 bool is_former(RowKind kind) { return kind >= RowKind::former_record; }
 
