@@ -160,11 +160,14 @@ enum class OpCode : std::uint8_t {
   check_element = 123,
   set_move = 124,        // key -> key2, value = member -> integer 0/1
   set_store = 125,       // key = destination, value = keys, flags kCombine* -> integer: size
-  swap_keyspaces = 126,  // of whole keyspaces: each shows the keys of the other one -> ok
+  swap_keyspaces = 126,  // each shows the keys of the other one; in a log both are whole -> ok
   field_expire = 127,    // key, value = names, deadline_ms, flags of codec/field_expiry.h -> array
   // the same, value = name, value, ...; key2 = a deadline for each, or nothing -> integer 0/1
   field_put = 128,
   put_value = 129,  // key, value = what value_of gave: in place of what is there -> ok
+  // A range of a whole keyspace, pattern and type as of scan; number = the sum of weight_of_key()
+  // over the keys that are there: another sum -> the whole command has no effect, result aborted
+  check_keys = 130,
   // key, value = score, member, ..., flags kScore* -> integer; kScoreIncrement: the score | nil
   sorted_put = 160,
   sorted_remove = 161,  // a range: as sorted_range, what is given is removed

@@ -1,5 +1,7 @@
 #include "codec/transaction.h"
 
+#include "base/hash.h"
+
 #include <limits>
 #include <utility>
 
@@ -84,6 +86,10 @@ std::optional<Refusal> read_refusal(base::ByteView results) {
   refusal.is_of_follower = in.u8() != 0;
   refusal.key = in.rest();
   return refusal;
+}
+
+std::uint64_t weight_of_key(const Operation& check, base::ByteView key) {
+  return (check.flags & kCheckCount) != 0 ? 1 : base::hash64(key);
 }
 
 bool changes_claims(base::ByteView command) {

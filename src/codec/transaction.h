@@ -110,8 +110,11 @@ void write_refusal(const Refusal& refusal, ResultWriter& out);
 }
 [[nodiscard]] constexpr bool is_guard(OpCode code) {
   return code == OpCode::check_version || code == OpCode::check_element ||
-         code == OpCode::set_if_absent_all;
+         code == OpCode::set_if_absent_all || code == OpCode::check_keys;
 }
+// Flag of check_keys: only how many there are.
+inline constexpr std::uint32_t kCheckCount = 4;
+[[nodiscard]] std::uint64_t weight_of_key(const Operation& check, base::ByteView key);
 // Its result and its effect do not depend on what is there, nor on the time.
 [[nodiscard]] constexpr bool is_blind(const Operation& operation) {
   return (operation.code == OpCode::set && operation.flags == 0 && operation.deadline_ms == 0) ||

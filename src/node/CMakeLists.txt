@@ -136,6 +136,7 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc
+    bundles_test.cc
     channels_test.cc
     clock_report_test.cc
     cluster_test.cc

@@ -100,7 +100,7 @@ TEST_F(Cutting, ACursorGoesOnInTheSameOrderAndIsRefusedInAnother) {
 TEST_F(Cutting, FlushallEmptiesItAndWhatNeedsItWholeIsRefused) {
   pipeline(0, {"MSET a 1 z 1", "SELECT 1", "SET one 1"});
   move("range");
-  EXPECT_THAT(say(0, "SWAPDB 0 1"), HasSubstr("cut into shards"));
+  EXPECT_THAT(pipeline(0, {"SWAPDB 0 1", "KEYS *", "SWAPDB 1 0"}), ElementsAre("OK", "a z", "OK"));
   EXPECT_THAT(pipeline(0, {"REPLCONF rdb-only 1 capa eof", "SYNC"}),
               ElementsAre("OK", HasSubstr("ostraka export")));
   EXPECT_THAT(post(0, "keyspace/drop", R"({"name":"db0"})"), HasSubstr("always there"));

@@ -100,9 +100,67 @@ TEST_F(SealingTransactions, AScriptOfDatabaseZeroReachesOneInShards) {
   say(0, "SELECT 0");
   EXPECT_EQ(say(0, script), "1");
   EXPECT_EQ(say(1, "GET n"), "1");
-  // Done later, it would come behind the SET.
-  EXPECT_THAT(pipeline(0, {script, "SET n 5", "GET n"}),
-              ElementsAre(HasSubstr("wait for its reply"), "OK", "5"));
+  say(1, "DEL n");
+  EXPECT_THAT(pipeline(0, {"SET n 2", script, "INCR n", "GET n"}),
+              ElementsAre("OK", "1", "1", "1"));
+  EXPECT_EQ(say(1, "GETDEL n"), "3");
+  EXPECT_THAT(pipeline(0, {R"lua(EVAL "return redis.call(unpack(ARGV))" 0 MOVE n 17)lua", "GET n"}),
+              ElementsAre("1", ""));
+  // Nobody could have known; done later, it would come behind the SET.
+  EXPECT_THAT(
+      pipeline(0, {R"lua(EVAL "redis.call('mo' .. 've', 'n', 17)" 0)lua", "SET n 5", "GET n"}),
+      ElementsAre(HasSubstr("wait for its reply"), "OK", "5"));
+}
+
+constexpr const char* kCountHome =
+    R"lua(EVAL "redis.call('select', 0) redis.call('set', 'own', 1) )lua"
+    R"lua(local all, n = redis.call('keys', 'h*'), redis.call('dbsize') )lua"
+    R"lua(redis.call('select', 17) redis.call('mset', 'a', #all, 'd', n) return all" 1 a)lua";
+
+TEST_F(SealingTransactions, AScriptOverShardsWalksAWholeDatabase) {
+  pipeline(0, {"SELECT 0", "MSET h1 1 h2 1 other 1", "SELECT 17"});
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(say(0, kCountHome), "h1 h2");
+    EXPECT_EQ(say(1, "MGET a d"), "2 4");
+  }
+}
+
+// Who adds a key, and does not see the script's write, has come before it.
+TEST_F(SealingTransactions, AKeyThatComesBehindTheWalkOfAWholeDatabaseRunsTheScriptAgain) {
+  pipeline(1, {"SELECT 0", "SET h1 1"});
+  const auto overtaken = [this](const std::string& walk, const std::string& write) {
+    say(1, "DEL done");
+    send(0,
+         {R"lua(EVAL "redis.call('select', 0) local seen = redis.call()lua" + walk +
+          R"lua() redis.call('set', 'done', 1) redis.call('select', 17) )lua"
+          R"lua(for i = 1, 30 do redis.call('mget', 'b' .. i, 'c', 'd') end return seen" 1 a)lua"});
+    scheduler_.run_until(scheduler_.now() + Duration::milliseconds(10));
+    EXPECT_EQ(exec(1, {"EXISTS done", write}), "0 1");
+    return answers(0, 1).front();
+  };
+  EXPECT_EQ(overtaken("'keys', 'h*'", "SETNX h2 1"), "h1 h2");
+  EXPECT_EQ(overtaken("'keys', 'h*'", "RENAMENX h2 h3"), "h1 h3");
+  EXPECT_EQ(overtaken("'dbsize'", "DEL h1"), "1");
+  EXPECT_EQ(router_status().counters.conflicts, 3U);
+  EXPECT_EQ(overtaken("'keys', 'h*'", "SETNX other 1"), "h3");
+  EXPECT_EQ(router_status().counters.conflicts, 3U);
+}
+
+TEST_F(SealingTransactions, DatabasesInShardsAreSwapped) {
+  pipeline(0, {"MSET a 1 both cut", "RPUSH d x y", "EXPIRE d 1000", "SELECT 0",
+               "MSET home 1 both whole", "HSET c f v"});
+  EXPECT_THAT(pipeline(2, {"WATCH c"}), ElementsAre("OK"));
+  EXPECT_THAT(pipeline(0, {"SWAPDB 0 17", "KEYS *", "GET both", "LRANGE d 0 -1", "PERSIST d"}),
+              ElementsAre("OK", "a both d", "cut", "x y", "1"));
+  EXPECT_THAT(pipeline(1, {"KEYS *", "GET both", "HGET c f"}),
+              ElementsAre("both c home", "whole", "v"));
+  EXPECT_EQ(exec(2, {"SET b 1"}), "");
+  EXPECT_EQ(exec(1, {"SET b 2", "SWAPDB 17 0", "SWAPDB 17 17", "KEYS *", "SWAPDB 0 1", "SELECT 1",
+                     "KEYS *", "SELECT 17"}),
+            "OK OK OK a both d OK OK b both c home OK");
+  EXPECT_EQ(say(1, R"lua(EVAL "redis.call('swapdb', 2, 17) return redis.call('dbsize')" 1 a)lua"),
+            "0");
+  EXPECT_THAT(pipeline(0, {"DBSIZE", "SELECT 2", "KEYS *"}), ElementsAre("0", "OK", "a both d"));
 }
 
 }  // namespace

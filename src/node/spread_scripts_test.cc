@@ -40,8 +40,7 @@ TEST_F(SpreadScripts, KeysMayLieAnywhere) {
   EXPECT_THAT(pipeline(2, {"GET a", "SELECT 2", "GET home",
                            eval("redis.call('SELECT', 17) return redis.call('GET', 'a')")}),
               ElementsAre("2", "OK", "x", "2"));
-  EXPECT_THAT(say(0, eval("redis.call('SELECT', 0) return redis.call('DBSIZE')", "2 a b")),
-              HasSubstr("does not work in databases 0 to 15 in a script over shards"));
+  EXPECT_EQ(say(0, eval("redis.call('SELECT', 0) return redis.call('DBSIZE')", "2 a b")), "0");
 }
 
 TEST_F(SpreadScripts, CommandsOfSeveralKeysAndOfSeveralSteps) {

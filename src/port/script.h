@@ -65,6 +65,10 @@ class ScriptRunner {
   [[nodiscard]] virtual std::unique_ptr<ScriptRun> begin(model::KeyspaceId keyspace,
                                                          base::ByteView script,
                                                          ScriptState& state) = 0;
+  // Whether it looks as if it used other keyspaces than its own. One that does not still may.
+  [[nodiscard]] virtual bool names_other_keyspaces(base::ByteView /*script*/) const {
+    return false;
+  }
 };
 
 }  // namespace ostraka::port

@@ -9,6 +9,7 @@ ostraka_module(
     internal/apart_run.cc
     internal/apart_streams.cc
     internal/apart_values.cc
+    internal/bundles.cc
     internal/claiming.cc
     internal/cluster_session.cc
     internal/command_route.cc
@@ -45,6 +46,7 @@ ostraka_module(
     internal/workspace_command.cc
     internal/workspace_commit.cc
     internal/workspace_many.cc
+    internal/workspace_swap.cc
     internal/workspace_walk.cc
     internal/write_path.cc
     node_router.cc
@@ -62,6 +64,7 @@ ostraka_module(
   INTERNAL_HEADERS
     internal/apart.h
     internal/apart_run.h
+    internal/bundles.h
     internal/claiming.h
     internal/client_session.h
     internal/cluster_session.h
@@ -98,6 +101,7 @@ ostraka_module(
     internal/wait_frames.h
     internal/wait_path.h
     internal/workspace.h
+    internal/workspace_swap.h
     internal/workspace_walk.h
     internal/home_script.h
     internal/write_path.h

@@ -135,7 +135,6 @@ def flushall_spares_keyspaces_that_are_not_selected(client):
     assert left_by_flushall(RANGES) == [0, 0, 2]
     assert client.pipeline([("MULTI",), ("DBSIZE",), ("FLUSHALL",), ("SET", "k", 1), ("DBSIZE",),
                             ("EXEC",)])[-1] == [2, "OK", "OK", 1]
-    assert str(client.pipeline([("SWAPDB", 0, SLOTS)])[0]).startswith("ERR SWAPDB")
 
 
 def a_client_that_is_not_told_of_its_own_writes_flushes(node):
@@ -143,6 +142,23 @@ def a_client_that_is_not_told_of_its_own_writes_flushes(node):
         client.call("CLIENT", "TRACKING", "ON", "REDIRECT", listener.call("CLIENT", "ID"), "NOLOOP")
         assert client.pipeline([("MSET", "a", 1, "z", 1), ("FLUSHDB",), ("DBSIZE",)]) == [
             "OK", "OK", 0]
+
+
+def databases_are_swapped_unless_they_are_large(client):
+    def fill(first, count):
+        for at in range(first, first + count, 1000):
+            client.call("MSET", *(word for i in range(at, at + 1000) for word in (f"k{i}", i)))
+
+    client.pipeline([("SELECT", RANGES), ("FLUSHDB",), ("MSET", "a", 1, "z", 2),
+                     ("SELECT", SLOTS), ("FLUSHDB",)])
+    fill(0, 3000)
+    assert client.pipeline([("SWAPDB", SLOTS, RANGES), ("DBSIZE",), ("GET", "z"),
+                            ("SELECT", RANGES), ("DBSIZE",), ("GET", "k2999")]) == [
+        "OK", 2, b"2", "OK", 3000, b"2999"]
+    fill(3000, 48_000)
+    refusal, size = client.pipeline([("SWAPDB", 3, RANGES), ("DBSIZE",)])
+    assert "up to 50000 keys" in str(refusal) and size == 51_000, refusal
+    client.call("FLUSHDB")
 
 
 def main():
@@ -167,6 +183,7 @@ def main():
             a_value_larger_than_the_reads_that_may_wait(client)
             sets_too_large_to_be_combined(client)
             flushall_spares_keyspaces_that_are_not_selected(client)
+            databases_are_swapped_unless_they_are_large(client)
         a_client_that_is_not_told_of_its_own_writes_flushes(nodes[0])
     return 0
 

@@ -102,9 +102,7 @@ def in_database(pair_type: Any, database: int) -> Any:
 
         def step(self, index: int, words: list[bytes]) -> Any:
             name = command_name(words)
-            differs = (name == b"flushall" or (name == b"swapdb" and b"16" in words) or
-                       (name == b"config|get" and b"databases" in words) or
-                       (self.queued[index] is not None and name == b"swapdb"))
+            differs = name == b"flushall" or (name == b"config|get" and b"databases" in words)
             return (None, None, "equal") if differs else super().step(index, words)
 
     # What the other pairs prepare goes into that database.

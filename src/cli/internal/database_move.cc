@@ -21,7 +21,8 @@ constexpr const char* kCutChanges =
     "Clients go on, and wait for a moment when the copy is whole. From then on:\n"
     "  commands with keys in several shards are transactions, and slower;\n"
     "  pipelined commands keep their order only where they have a key in common;\n"
-    "  SWAPDB with this database and `redis-cli --rdb` are refused (`ostraka export` works).\n";
+    "  SWAPDB with this database copies its keys, and is refused when they are many;\n"
+    "  `redis-cli --rdb` is refused (`ostraka export` works).\n";
 constexpr const char* kWholeChanges =
     "Clients go on, and wait for a moment when the copy is whole. Every node needs room for all of "
     "it.\n";

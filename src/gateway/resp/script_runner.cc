@@ -7,6 +7,8 @@
 #include "gateway/resp/internal/script_client.h"
 #include "gateway/resp/users.h"
 
+#include <algorithm>
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -20,6 +22,26 @@ namespace {
 constexpr std::size_t kCommandsPerTurn = 256;
 // Users whose rights are kept as they were read last.
 constexpr std::size_t kKnownRightsMax = 64;
+
+bool leads_elsewhere(base::ByteView word) {
+  constexpr std::array<std::string_view, 5> kNames{"select", "move", "copy", "swapdb", "flushall"};
+  return std::ranges::any_of(kNames,
+                             [word](auto name) { return equals_ignoring_case(word, name); });
+}
+
+// Between any two quotes: to tell strings from what is between them would take a parser.
+bool quotes_way_elsewhere(base::ByteView text) {
+  for (const char quote : {'\'', '"'}) {
+    for (std::size_t from = text.find(quote); from != base::ByteView::npos;) {
+      const std::size_t to = text.find(quote, from + 1);
+      if (leads_elsewhere(text.substr(from + 1, to - from - 1))) {
+        return true;
+      }
+      from = to;
+    }
+  }
+  return false;
+}
 
 // What commands ask a router for, beside their results.
 class TimeOfState final : public router::Router {
@@ -249,6 +271,14 @@ std::unique_ptr<port::ScriptRun> ScriptRunner::begin(model::KeyspaceId /*keyspac
                                                      base::ByteView script,
                                                      port::ScriptState& state) {
   return std::make_unique<Run>(*shared_, std::string(script), state);
+}
+
+bool ScriptRunner::names_other_keyspaces(base::ByteView script) const {
+  const base::Result<ScriptRequest> request = decode_script_request(script);
+  return request.has_value() && std::ranges::any_of(request->steps, [](const ScriptStep& step) {
+           return quotes_way_elsewhere(step.text) ||
+                  std::ranges::any_of(step.words, leads_elsewhere);
+         });
 }
 
 }  // namespace ostraka::gateway::resp

@@ -30,6 +30,7 @@ class ScriptRunner final : public port::ScriptRunner {
 
   std::unique_ptr<port::ScriptRun> begin(model::KeyspaceId keyspace, base::ByteView script,
                                          port::ScriptState& state) override;
+  [[nodiscard]] bool names_other_keyspaces(base::ByteView script) const override;
 
  private:
   class Run;

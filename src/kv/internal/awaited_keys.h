@@ -31,6 +31,7 @@ class AwaitedKeys {
       look_at(stored_key);
     }
   }
+  [[nodiscard]] bool has_any() const { return !waits_for_.empty(); }
   // Any of them may have another value now.
   void note_all() { all_written_ = !waits_for_.empty(); }
   [[nodiscard]] bool has_written() const { return all_written_ || !written_.empty(); }

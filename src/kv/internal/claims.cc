@@ -147,13 +147,36 @@ bool Claims::is_staged(base::ByteView key) const {
 }
 
 void Claims::edit(base::ByteView key, const std::function<void(ClaimQueue&)>& change) {
-  const auto row = queues_.try_emplace(std::string(key)).first;
+  auto row = queues_.lower_bound(key);
+  if (row == queues_.end() || row->first != key) {
+    row = queues_.try_emplace(row, std::string(key));
+  }
   change(row->second.value);
   if (row->second.value.empty()) {
     erase(queues_, row);
   } else {
     note_changed(row->first, row->second);
   }
+}
+
+std::optional<KeyClaim> Claims::take(base::ByteView key, base::ByteView id) {
+  const auto row = queues_.find(key);
+  if (row == queues_.end()) {
+    return std::nullopt;
+  }
+  ClaimQueue& queue = row->second.value;
+  const auto own = std::ranges::find(queue, id, &KeyClaim::id);
+  if (own == queue.end()) {
+    return std::nullopt;
+  }
+  KeyClaim taken = std::move(*own);
+  queue.erase(own);
+  if (queue.empty()) {
+    erase(queues_, row);
+  } else {
+    note_changed(row->first, row->second);
+  }
+  return taken;
 }
 
 void Claims::set_seal(port::WriteBatch& batch, std::optional<KeyClaim> seal) {

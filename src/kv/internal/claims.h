@@ -89,6 +89,8 @@ class Claims {
   [[nodiscard]] bool is_staged(base::ByteView key) const;
   // Lets `change` do what it likes with the queue of the key, which may be empty before and after.
   void edit(base::ByteView key, const std::function<void(ClaimQueue&)>& change);
+  // Out of its queue; none: it is not there.
+  std::optional<KeyClaim> take(base::ByteView key, base::ByteView id);
   // By key.
   [[nodiscard]] const Rows<ClaimQueue>& queues() const { return queues_; }
 

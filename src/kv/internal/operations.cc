@@ -84,17 +84,19 @@ bool Operations::holds_all(std::span<const Operation> operations) const {
 base::Result<const codec::Operation*> Operations::failing_guard(
     std::span<const Operation> operations) {
   for (const Operation& operation : operations) {
-    if (operation.code == OpCode::check_element) {
-      OSTRAKA_ASSIGN(const bool holds, collections_.holds(operation));
+    if (!codec::is_guard(operation.code)) [[likely]] {
+      continue;
+    }
+    if (operation.code == OpCode::check_element || operation.code == OpCode::check_keys) {
+      OSTRAKA_ASSIGN(const bool holds, operation.code == OpCode::check_keys
+                                           ? has_keys(operation)
+                                           : collections_.holds(operation));
       if (!holds) {
         return &operation;
       }
       continue;
     }
     const bool by_version = operation.code == OpCode::check_version;
-    if (!by_version && operation.code != OpCode::set_if_absent_all) {
-      continue;
-    }
     Live live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
     OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
@@ -171,6 +173,7 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
       return perform_for_mover(operation, out);
     case OpCode::check_version:
     case OpCode::check_element:
+    case OpCode::check_keys:
     case OpCode::set_if_absent_all:  // a guard that holds
     case OpCode::touch:
       out.nil();

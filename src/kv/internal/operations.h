@@ -125,6 +125,7 @@ class Operations {
   [[nodiscard]] bool is_timed(const Operation& operation, std::size_t keys_max) const;
   [[nodiscard]] base::Status scan(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status count(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Result<bool> has_keys(const Operation& check);
   [[nodiscard]] base::Status random_key(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status random_descent(model::KeyspaceId keyspace, std::uint64_t seed,
                                             std::string& key);

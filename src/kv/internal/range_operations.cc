@@ -1,6 +1,7 @@
 #include "base/glob.h"
 #include "base/prng.h"
 #include "codec/gate.h"
+#include "codec/transaction.h"
 #include "kv/internal/operations.h"
 
 #include <algorithm>
@@ -25,6 +26,11 @@ std::string prefix_end(base::ByteView prefix) {
 int byte_at(base::ByteView key, std::size_t i) { return static_cast<unsigned char>(key[i]); }
 
 Cursor::Gaps gaps_of(bool timed) { return timed ? Cursor::Gaps::shown : Cursor::Gaps::passed; }
+
+bool is_wanted(const codec::Operation& walk, base::ByteView key, const Live& live) {
+  return ((walk.flags & codec::kScanOfType) == 0 || live.type == walk.number2) &&
+         (walk.value.empty() || base::glob_matches(walk.value, key));
+}
 
 // Releases the engine's iterator when a walk ends.
 class Walk {
@@ -74,7 +80,6 @@ base::Status Operations::scan(const Operation& operation, Writer& out) {
   const Walk walk(cursor_);
   const bool forward = operation.code == codec::OpCode::scan;
   const bool with_values = (operation.flags & codec::kScanWithValues) != 0;
-  const bool of_any_type = (operation.flags & codec::kScanOfType) == 0;
   const auto keys_max = static_cast<std::size_t>(
       std::clamp<std::int64_t>(operation.number, 1, static_cast<std::int64_t>(kScanKeysMax)));
   const bool timed = is_timed(operation, kScanKeysMax);
@@ -95,8 +100,7 @@ base::Status Operations::scan(const Operation& operation, Writer& out) {
     Live live;
     OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
     bytes += key.size() + live.value.size();
-    if (present && (of_any_type || live.type == operation.number2) &&
-        (operation.value.empty() || base::glob_matches(operation.value, key))) {
+    if (present && is_wanted(operation, key, live)) {
       items.bytes(key);
       ++item_count;
       if (with_values) {
@@ -120,6 +124,23 @@ base::Status Operations::scan(const Operation& operation, Writer& out) {
   out.array(item_count);
   out.raw(scan_items_);
   return {};
+}
+
+// The range was one step of a walk. One that has doubled since has changed, by all odds, and must
+// not hold up the log.
+base::Result<bool> Operations::has_keys(const Operation& check) {
+  const Walk walk(cursor_);
+  cursor_.seek_forward(check.keyspace, check.key, check.key2, Cursor::Gaps::passed);
+  std::uint64_t weight = 0;
+  for (std::size_t i = 0; i < 2 * kCountKeysMax && cursor_.valid(); ++i, cursor_.advance()) {
+    Live live;
+    OSTRAKA_ASSIGN(const bool present, cursor_.read(live));
+    if (present && is_wanted(check, cursor_.user_key(), live)) {
+      weight += codec::weight_of_key(check, cursor_.user_key());
+    }
+  }
+  OSTRAKA_TRY(cursor_.status());
+  return !cursor_.valid() && weight == static_cast<std::uint64_t>(check.number);
 }
 
 base::Result<std::size_t> Operations::count_keys(model::KeyspaceId keyspace, std::string& next,

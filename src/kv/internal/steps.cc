@@ -428,22 +428,15 @@ void Steps::settle(const Operation& operation, Writer& out) {
 }
 
 base::Status Steps::release(const Operation& operation, model::LogIndex version) {
-  const ClaimQueue* const queue = state_.claims.find(operation.key);
-  if (queue == nullptr) {
+  if ((operation.flags & codec::kReleaseLapsed) != 0 &&
+      !has_lapsed(operation.key, operation.value)) {
     return {};
   }
-  const auto own = std::ranges::find(*queue, operation.value, &KeyClaim::id);
-  if (own == queue->end() ||
-      ((operation.flags & codec::kReleaseLapsed) != 0 &&
-       (own->is_staged() || now_ms() - own->heard_ms < codec::kClaimLeaseMs))) {
+  const std::optional<KeyClaim> own = drop_claim(operation.key, operation.value);
+  if (!own.has_value() || (operation.flags & codec::kReleaseCommitted) == 0) {
     return {};
   }
-  const bool is_done = (operation.flags & codec::kReleaseCommitted) != 0;
-  const std::string writes = is_done ? own->writes : std::string();
-  drop_claim(operation.key, operation.value);
-  if (!is_done) {
-    return {};
-  }
+  const std::string& writes = own->writes;
   const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);
   if (!operations.has_value() || !std::ranges::all_of(*operations, has_one_key)) {
     return base::fail(base::ErrorCode::corruption, "what a transaction has staged");
@@ -456,18 +449,25 @@ base::Status Steps::release(const Operation& operation, model::LogIndex version)
   return status;
 }
 
-void Steps::drop_claim(base::ByteView key, base::ByteView id) {
-  if (state_.claims.find(key) != nullptr) {
-    state_.claims.edit(key, [id](ClaimQueue& queue) {
-      std::erase_if(queue, [id](const KeyClaim& claim) { return claim.id == id; });
-    });
+bool Steps::has_lapsed(base::ByteView key, base::ByteView id) const {
+  const ClaimQueue* const queue = state_.claims.find(key);
+  return queue != nullptr && std::ranges::any_of(*queue, [&](const KeyClaim& claim) {
+           return claim.id == id && !claim.is_staged() &&
+                  now_ms() - claim.heard_ms >= codec::kClaimLeaseMs;
+         });
+}
+
+std::optional<KeyClaim> Steps::drop_claim(base::ByteView key, base::ByteView id) {
+  std::optional<KeyClaim> dropped = state_.claims.take(key, id);
+  if (dropped.has_value()) {
     note_changed(key);
   }
+  return dropped;
 }
 
 void Steps::note_changed(base::ByteView key) {
-  if (!state_.extent.bounds().has_value()) {
-    return;  // only a damaged state has claims there
+  if (!state_.awaited.has_any() || !state_.extent.bounds().has_value()) {
+    return;  // without bounds only a damaged state has claims
   }
   std::string stored;
   versioned::append_prefix(stored, state_.prefix(state_.extent.bounds()->keyspace));

@@ -113,7 +113,8 @@ class Steps {
   [[nodiscard]] base::Status perform_timed(Command operations, model::LogIndex version,
                                            Writer& out);
   [[nodiscard]] bool has_turn(base::ByteView key, base::ByteView id) const;
-  void drop_claim(base::ByteView key, base::ByteView id);
+  [[nodiscard]] bool has_lapsed(base::ByteView key, base::ByteView id) const;
+  std::optional<KeyClaim> drop_claim(base::ByteView key, base::ByteView id);
   // Tells those who wait for it.
   void note_changed(base::ByteView key);
   [[nodiscard]] std::int64_t now_ms() const { return state_.applied.log_time.as_milliseconds(); }

@@ -3,6 +3,7 @@
 #include "codec/operation.h"
 #include "codec/result_value.h"
 #include "codec/transaction.h"
+#include "port/script.h"
 
 #include <utility>
 
@@ -61,7 +62,14 @@ void ClusterSession::pass_on(Call& call, bool is_mixed) {
   sharded_->submit(call);
 }
 
+// What has overtaken a script cannot be taken back when that turns out to need other shards. So
+// nothing follows one that looks like it.
 void ClusterSession::pass_script(Call& call) {
+  codec::Operation run;
+  const port::ScriptRunner* const runner = coordinator_.context.options.scripts;
+  has_passed_mixed_ = runner != nullptr &&
+                      codec::CommandReader(call.command.view()).next(run).value_or(false) &&
+                      runner->names_other_keyspaces(run.value);
   const auto script = scripts_.emplace(scripts_.end());
   script->take_over(call, [this, &call, script,
                            number = passed_](const base::Result<base::ByteView>& results) {
@@ -72,8 +80,8 @@ void ClusterSession::pass_script(Call& call) {
       spread(call);
     } else {
       call.complete(base::fail(base::ErrorCode::unsupported,
-                               "a script that goes from databases 0 to 15 to one in shards, with "
-                               "more commands behind it "
+                               "a function, or a script with computed commands, that goes from "
+                               "databases 0 to 15 to one in shards, with more commands behind it "
                                "in its pipeline: wait for its reply, or call it in that one"));
     }
   });

@@ -70,7 +70,8 @@ base::Result<CommandRoute> route_of_walk(const ShardMap& map, const codec::Opera
   if (operation.code == OpCode::random_key) {
     return CommandRoute{.shard = {}, .keys = kAllKeys, .draws = true, .walks = true};
   }
-  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::fix_moment) {
+  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::fix_moment ||
+      operation.code == OpCode::swap_keyspaces) {
     return CommandRoute{.shard = {}, .keys = kAllKeys, .several = true, .walks = true};
   }
   OSTRAKA_ASSIGN(CommandRoute route,
@@ -139,7 +140,8 @@ bool have_common_key(base::ByteView command, base::ByteView other) {
 bool mixes_keyspaces(base::ByteView command) {
   const bool is_one = command.size() > 1 && command[1] == 1;
   if (is_one && !codec::is_only(command, OpCode::copy) &&
-      !codec::is_only(command, OpCode::run_script)) {
+      !codec::is_only(command, OpCode::run_script) &&
+      !codec::is_only(command, OpCode::swap_keyspaces)) {
     return false;
   }
   bool has_whole = false;
@@ -197,6 +199,9 @@ base::Result<CommandRoute> RouteFinder::find(const ShardMap& map,
   const model::KeyspaceId keyspace = operation.keyspace;
   if (codec::has_no_key(operation.code)) {
     return CommandRoute{};
+  }
+  if (operation.code == OpCode::swap_keyspaces && model::is_partitioned(operation.keyspace2)) {
+    return route_of_walk(map, {.code = operation.code, .keyspace = operation.keyspace2});
   }
   if (is_about_many(operation.code)) {
     return model::is_partitioned(keyspace)

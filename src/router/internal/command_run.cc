@@ -135,11 +135,15 @@ void CommandRun::run_in_one_shard(model::ShardId shard) {
 
 // No operation needs what another key holds: the shards can be given them as they are.
 void CommandRun::run_in_two_phases() {
-  commit_in_two_phases(coordinator_, attempt_, operations_,
-                       [self = shared_from_this()](base::Result<Committed> outcome) {
-                         self->on_tried(outcome.has_value() ? Answer(std::move(outcome->results))
-                                                            : std::unexpected(outcome.error()));
-                       });
+  auto done = [self = shared_from_this()](base::Result<Committed> outcome) {
+    self->on_tried(outcome.has_value() ? Answer(std::move(outcome->results))
+                                       : std::unexpected(outcome.error()));
+  };
+  if (conflicts_ == 0) {
+    coordinator_.bundles.commit(attempt_, command_.view(), operations_, std::move(done));
+  } else {
+    commit_in_two_phases(coordinator_, attempt_, operations_, std::move(done));
+  }
 }
 
 void CommandRun::run_in_workspace() {

@@ -93,6 +93,7 @@ void Coordinator::tell(codec::Operation step, std::string who, std::vector<codec
   auto kept = std::make_unique<Kept>(std::move(who), std::move(keys));
   (step.code == codec::OpCode::seal ? step.key2 : step.value) = kept->who;
   RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
+  request.operations.reserve(kept->keys.size());
   for (const codec::KeyName& key : kept->keys) {
     step.keyspace = key.keyspace;
     step.key = key.key;

@@ -8,6 +8,7 @@
 #include "codec/past.h"
 #include "codec/transaction.h"
 #include "router/cluster_router.h"
+#include "router/internal/bundles.h"
 #include "router/internal/errands.h"
 #include "router/internal/sharded_context.h"
 #include "router/internal/spread_scripts.h"
@@ -84,6 +85,7 @@ class Coordinator {
   ShardAccess& shards;
   Errands errands;
   SpreadScripts scripts{context, errands};
+  Bundles bundles{*this};
 
  private:
   [[nodiscard]] bool look_at_version();

@@ -38,8 +38,7 @@ std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) 
 class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
  public:
   TwoPhases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-            std::vector<codec::Operation> operations,
-            std::move_only_function<void(base::Result<Committed>)> done)
+            std::vector<codec::Operation> operations, OnCommitted done)
       : coordinator_(coordinator),
         attempt_(std::move(attempt)),
         operations_(std::move(operations)),
@@ -66,7 +65,9 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
       abort(base::fail(base::ErrorCode::cancelled));
       return;
     }
-    std::vector<codec::Operation> operations = {commit_step()};
+    std::vector<codec::Operation> operations;
+    operations.reserve(1 + left_.size());
+    operations.push_back(commit_step());
     for (const std::size_t i : left_) {
       operations.push_back(operations_[i]);
     }
@@ -108,6 +109,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
                                                              lease_for_size_ms(operations_),
                                                    .key2 = encoded_name_},
                          .deadline = attempt_->deadline};
+    request.operations.reserve(part.size());
     for (const std::size_t i : part) {
       const codec::Operation& operation = request.operations.emplace_back(operations_[i]);
       if (!codec::has_no_key(operation.code)) {
@@ -240,7 +242,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   Coordinator& coordinator_;
   const std::shared_ptr<Attempt> attempt_;
   const std::vector<codec::Operation> operations_;
-  std::move_only_function<void(base::Result<Committed>)> done_;
+  OnCommitted done_;
   const codec::TransactionName name_;
   const std::string encoded_name_;
   std::vector<std::string> answers_;  // by operation
@@ -265,8 +267,7 @@ bool can_be_committed(const codec::Operation& operation) {
 }
 
 void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                          std::vector<codec::Operation> operations,
-                          std::move_only_function<void(base::Result<Committed>)> done) {
+                          std::vector<codec::Operation> operations, OnCommitted done) {
   std::make_shared<TwoPhases>(coordinator, std::move(attempt), std::move(operations),
                               std::move(done))
       ->go_on();

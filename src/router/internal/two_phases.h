@@ -7,19 +7,13 @@
 
 #include "base/result.h"
 #include "codec/operation.h"
+#include "router/internal/bundles.h"
 #include "router/internal/coordinator.h"
 
-#include <functional>
 #include <memory>
-#include <string>
 #include <vector>
 
 namespace ostraka::router {
-
-struct Committed {
-  bool guards_held = true;  // else nothing was done
-  std::string results;      // as of one command with these operations
-};
 
 // Whether the operation can be a part of it: it has one key, or none but of whole keyspaces.
 [[nodiscard]] bool can_be_committed(const codec::Operation& operation);
@@ -27,8 +21,7 @@ struct Committed {
 // What the operations point to is kept by `done`. All claims of the attempt are released.
 // Errors: conflict and other definite ones; unknown_outcome.
 void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
-                          std::vector<codec::Operation> operations,
-                          std::move_only_function<void(base::Result<Committed>)> done);
+                          std::vector<codec::Operation> operations, OnCommitted done);
 
 // Of a step before the commit: whatever became of that, the transaction was not done.
 [[nodiscard]] base::Error not_committed(const base::Error& error);

@@ -60,6 +60,10 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   void look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
   // One that goes over keys which it does not name. What it points to is kept by `done`.
   void perform_about_many(const codec::Operation& operation, OnAnswer done);
+  // Of a keyspace that it has walked over: no key of it counts any more.
+  void empty(model::KeyspaceId keyspace);
+  // A check_keys for what a walk has seen: the home shard has no seals.
+  void rely_on(const codec::Operation& check);
   // Releases the claims of the attempt. Errors: as above; unknown_outcome.
   void commit(std::move_only_function<void(base::Status)> done);
   // Of what cannot go on: nothing of it will be committed.
@@ -100,7 +104,6 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
 
   // workspace_many.cc
   [[nodiscard]] bool can_do_about_many(const codec::Operation& operation) const;
-  void empty(model::KeyspaceId keyspace);
   void add_removal(Keys::value_type& key);
   void seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
             std::move_only_function<void(base::Status)> done);
@@ -116,8 +119,9 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   std::set<model::KeyspaceId> sealed_;
   std::set<model::KeyspaceId> emptied_;
   Keys keys_;
-  std::size_t bytes_ = 0;    // counted in the load of the node
-  std::size_t moments_ = 0;  // at which shards were read
+  std::vector<std::string> walked_;  // commands of rely_on()
+  std::size_t bytes_ = 0;            // counted in the load of the node
+  std::size_t moments_ = 0;          // at which shards were read
   bool has_written_ = false;
   std::optional<base::Error> failure_;
 };

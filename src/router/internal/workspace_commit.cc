@@ -32,7 +32,7 @@ void Workspace::commit(std::move_only_function<void(base::Status)> done) {
     coordinator_.errands.soon([then = std::move(end), failure = failure_]() mutable {
       then(failure.has_value() ? std::unexpected(*failure) : base::Status());
     });
-  } else if (has_written_) {
+  } else if (has_written_ || !walked_.empty()) {
     commit_writes(std::move(end));
   } else {
     check_reads(std::move(end));
@@ -74,6 +74,9 @@ void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
 
 void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) {
   std::vector<codec::Operation> operations;
+  for (const std::string& check : walked_) {
+    static_cast<void>(codec::CommandReader(check).next(operations.emplace_back()));  // made here
+  }
   for (const model::KeyspaceId keyspace : emptied_) {
     if (!model::is_partitioned(keyspace)) {
       operations.push_back({.code = OpCode::flush_keyspace, .keyspace = keyspace});

@@ -1,8 +1,10 @@
 // Operations on keys that they do not name. No guard could see a key that comes meanwhile, so the
-// transaction has their keyspace to itself from then on, unless it reads as of a moment.
+// transaction has their keyspace to itself from then on, unless it reads as of a moment. The home
+// shard, which decides, walks once more instead.
 #include "codec/result_value.h"
 #include "router/internal/sealing.h"
 #include "router/internal/workspace.h"
+#include "router/internal/workspace_swap.h"
 #include "router/internal/workspace_walk.h"
 
 #include <utility>
@@ -12,15 +14,13 @@ namespace ostraka::router {
 using codec::OpCode;
 
 bool Workspace::can_do_about_many(const codec::Operation& operation) const {
-  if (operation.code == OpCode::flush_keyspace) {
+  if (operation.code == OpCode::flush_keyspace || operation.code == OpCode::swap_keyspaces) {
     return terms_.may_seal;
   }
   const bool walks =
       operation.code == OpCode::count || operation.code == OpCode::random_key ||
       (operation.code == OpCode::scan && (operation.flags & codec::kScanWithValues) == 0);
-  // The home shard has no seals.
-  return walks && (terms_.snapshot != nullptr || has_emptied(operation.keyspace) ||
-                   (terms_.may_seal && model::is_partitioned(operation.keyspace)));
+  return walks && (terms_.snapshot != nullptr || terms_.may_seal);
 }
 
 void Workspace::perform_about_many(const codec::Operation& operation, OnAnswer done) {
@@ -28,15 +28,18 @@ void Workspace::perform_about_many(const codec::Operation& operation, OnAnswer d
     fail({base::ErrorCode::unsupported, "this transaction has only keys that its commands name"});
   }
   std::set<model::KeyspaceId> keyspaces;
-  if (terms_.may_seal && model::is_partitioned(operation.keyspace) &&
-      !sealed_.contains(operation.keyspace)) {
-    keyspaces.insert(operation.keyspace);
+  for (const model::KeyspaceId each : {operation.keyspace, operation.keyspace2}) {
+    if (terms_.may_seal && model::is_partitioned(each) && !sealed_.contains(each)) {
+      keyspaces.insert(each);
+    }
   }
   seal(std::move(keyspaces), {},
        [self = shared_from_this(), operation,
         then = std::move(done)](const base::Status& status) mutable {
          if (!status.has_value()) {
            then(std::unexpected(status.error()));
+         } else if (operation.code == OpCode::swap_keyspaces) {
+           swap_in_workspace(self, operation.keyspace, operation.keyspace2, std::move(then));
          } else if (operation.code != OpCode::flush_keyspace) {
            walk_in_workspace(self, operation, std::move(then));
          } else {
@@ -55,6 +58,12 @@ void Workspace::empty(model::KeyspaceId keyspace) {
       key.second.writes.clear();
       add_removal(key);
     }
+  }
+}
+
+void Workspace::rely_on(const codec::Operation& check) {
+  if (terms_.snapshot == nullptr && !model::is_partitioned(check.keyspace)) {
+    hold(walked_.emplace_back(codec::command_of({&check, 1})).size());
   }
 }
 

@@ -45,13 +45,7 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
       put_right();
       return;
     }
-    codec::Operation step = walk_;
-    step.key = page_from_;
-    if (draws()) {
-      step = {.code = codec::OpCode::scan, .keyspace = walk_.keyspace, .key = page_from_};
-    }
-    step.number = step.number > 0 ? std::min(step.number, step_keys()) : step_keys();
-    ask({step}, &Workspace::look_past_writes, &WalkInWorkspace::take_page);
+    ask({page()}, &Workspace::look_past_writes, &WalkInWorkspace::take_page);
   }
 
  private:
@@ -65,6 +59,16 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
     std::string position;
     codec::append_position(position, partition_, key);
     return position;
+  }
+
+  [[nodiscard]] codec::Operation page() const {
+    codec::Operation step = walk_;
+    step.key = page_from_;
+    if (draws()) {
+      step = {.code = codec::OpCode::scan, .keyspace = walk_.keyspace, .key = page_from_};
+    }
+    step.number = step.number > 0 ? std::min(step.number, step_keys()) : step_keys();
+    return step;
   }
 
   void ask(const std::vector<codec::Operation>& operations, Ask how,
@@ -85,10 +89,18 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
       next_ = value.bytes;
       static_cast<void>(reader.take(value));
     }
-    count_ += value.kind == codec::ValueKind::integer ? value.integer : 0;
-    while (reader.take(value)) {
+    codec::Operation check = page();
+    check.code = codec::OpCode::check_keys;
+    check.flags = counts() ? codec::kCheckCount : check.flags;
+    check.key2 = next_.empty() ? check.key2 : next_;
+    check.number = value.kind == codec::ValueKind::integer ? value.integer : 0;
+    count_ += check.number;
+    while (!counts() && reader.take(value)) {
       keys_.emplace(position_of(value.bytes), value.bytes);
+      check.number = static_cast<std::int64_t>(static_cast<std::uint64_t>(check.number) +
+                                               codec::weight_of_key(check, value.bytes));
     }
+    workspace_->rely_on(check);
     put_right();
   }
 
@@ -117,7 +129,16 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
   }
 
   void take_counted(const Results& types) {
-    count_ -= std::ssize(types) - std::ranges::count_if(types, codec::begins_with_nil);
+    for (std::size_t i = 0; i < written_.size(); ++i) {
+      const int was_counted = codec::begins_with_nil(types[i]) ? 0 : 1;
+      count_ -= was_counted;
+      workspace_->rely_on({.code = codec::OpCode::check_keys,
+                           .keyspace = walk_.keyspace,
+                           .flags = codec::kCheckCount,
+                           .number = was_counted,
+                           .key = written_[i],
+                           .key2 = std::string(written_[i]) + '\0'});
+    }
     ask(types_of_written(), &Workspace::perform, &WalkInWorkspace::take_written);
   }
 

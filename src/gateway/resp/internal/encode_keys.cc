@@ -148,10 +148,8 @@ bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
   if (!first || !second) {
     return plan.fail(first ? second.error() : first.error());
   }
-  if (first->is_cut() || second->is_cut()) {
-    return plan.fail(std::max(first->number, second->number) < kDatabases
-                         ? "ERR SWAPDB does not work with a database that is cut into shards"
-                         : "ERR SWAPDB works among databases 0 to 15 only");
+  if ((first->is_cut() || second->is_cut()) && !spans_shards(context.server)) {
+    return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
   }
   plan.add(
       {.code = OpCode::swap_keyspaces, .keyspace = first->keyspace, .keyspace2 = second->keyspace});

@@ -206,12 +206,7 @@ std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments wor
     return {};  // their count is wrong, which the command will tell
   }
   if (spans_shards(server_)) {
-    // A leader gives a script up that needs another shard. The home shard cannot be held for one.
-    const bool walks_at_home = keys.first == 0 && !client_.database.is_cut() &&
-                               spec.id != CommandId::flushdb && spec.id != CommandId::flushall;
-    return walks_at_home ? "ERR '" + std::string(spec.name) +
-                               "' does not work in databases 0 to 15 in a script over shards"
-                         : std::string();
+    return {};  // a leader gives a script up that needs another shard
   }
   if (keys.first == 0) {
     return "ERR '" + std::string(spec.name) + "' works in scripts in databases 0 to 15 only";
