@@ -92,8 +92,10 @@ def in_turn(args: argparse.Namespace, title: str, ways: dict[str, Callable[[], R
         rate, p50, cpu = (statistics.median(each[name][field] for each in rounds)
                           for field in ("rate", "p50_ms", "cpu_us"))
         ratios = [each[name]["rate"] / each[names[0]]["rate"] for each in rounds]
+        waits = [each[name]["p50_ms"] / each[names[0]]["p50_ms"] for each in rounds]
         print(f"  {name}: {rate:,.0f}/s, p50 {p50:.2f} ms, {cpu:.1f} CPU-µs; rate against the "
-              f"first {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f})")
+              f"first {statistics.median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}), "
+              f"p50 {statistics.median(waits):.2f} ({min(waits):.2f} to {max(waits):.2f})")
 
 
 def way(args: argparse.Namespace, system: Any, ports: list[int], database: int,

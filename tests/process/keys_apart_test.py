@@ -155,9 +155,9 @@ def databases_are_swapped_unless_they_are_large(client):
     assert client.pipeline([("SWAPDB", SLOTS, RANGES), ("DBSIZE",), ("GET", "z"),
                             ("SELECT", RANGES), ("DBSIZE",), ("GET", "k2999")]) == [
         "OK", 2, b"2", "OK", 3000, b"2999"]
-    fill(3000, 48_000)
+    fill(3000, 18_000)
     refusal, size = client.pipeline([("SWAPDB", 3, RANGES), ("DBSIZE",)])
-    assert "up to 50000 keys" in str(refusal) and size == 51_000, refusal
+    assert "up to 20000 keys" in str(refusal) and size == 21_000, refusal
     client.call("FLUSHDB")
 
 

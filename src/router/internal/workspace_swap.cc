@@ -13,8 +13,8 @@ namespace ostraka::router {
 namespace {
 
 // Of both keyspaces together. All of it has to pass the logs while the seals last.
-constexpr std::size_t kSwappedKeysMax = 50'000;
-constexpr std::size_t kSwappedMegabytesMax = 32;
+constexpr std::size_t kSwappedKeysMax = 20'000;
+constexpr std::size_t kSwappedMegabytesMax = 16;
 constexpr std::size_t kSwappedAtOnce = 1000;
 
 std::string ok_answer() { return {static_cast<char>(codec::ValueKind::ok)}; }
