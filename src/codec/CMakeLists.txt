@@ -54,6 +54,7 @@ ostraka_module(
     transaction.h
     past.h
   INTERNAL_HEADERS
+    internal/result_array.h
     internal/zigzag.h
   DEPS base model protocol/core
   TESTS

@@ -1,27 +1,12 @@
 #include "codec/gate.h"
 
+#include "codec/internal/result_array.h"
 #include "codec/transaction.h"
-
-#include <array>
-#include <cstddef>
 
 namespace ostraka::codec {
 namespace {
 
 constexpr std::uint8_t kProgressFormat = 1;
-
-template <std::size_t count>
-std::optional<std::array<ResultValue, count>> fields_of(base::ByteView result) {
-  ResultReader reader(result);
-  ResultValue head;
-  std::array<ResultValue, count> fields;
-  bool fits = reader.take(head) && head.kind == ValueKind::array &&
-              head.integer == static_cast<std::int64_t>(count);
-  for (ResultValue& field : fields) {
-    fits = fits && reader.take(field);
-  }
-  return fits ? std::optional(fields) : std::nullopt;
-}
 
 bool is_gate_state(std::int64_t number) {
   return number >= 0 && number <= static_cast<std::int64_t>(GateState::filling);
@@ -74,7 +59,7 @@ void write_gate_report(const GateReport& report, ResultWriter& out) {
 }
 
 std::optional<GateReport> read_gate_report(base::ByteView result) {
-  const auto fields = fields_of<7>(result);
+  const auto fields = read_array<7>(result);
   if (!fields.has_value() || !is_gate_state((*fields)[1].integer)) {
     return std::nullopt;
   }
@@ -130,7 +115,7 @@ void write_piece_page(const PiecePage& page, base::ByteView list, ResultWriter& 
 }
 
 std::optional<PiecePage> read_piece_page(base::ByteView result) {
-  const auto fields = fields_of<4>(result);
+  const auto fields = read_array<4>(result);
   if (!fields.has_value()) {
     return std::nullopt;
   }

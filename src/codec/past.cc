@@ -1,29 +1,8 @@
 #include "codec/past.h"
 
-#include <array>
-#include <cstddef>
+#include "codec/internal/result_array.h"
 
 namespace ostraka::codec {
-namespace {
-
-template <std::size_t count>
-std::optional<std::array<ResultValue, count>> read_parts(base::ByteView result) {
-  ResultReader reader(result);
-  ResultValue head;
-  if (!reader.take(head) || head.kind != ValueKind::array ||
-      head.integer != static_cast<std::int64_t>(count)) {
-    return std::nullopt;
-  }
-  std::array<ResultValue, count> parts;
-  for (ResultValue& part : parts) {
-    if (!reader.take(part)) {
-      return std::nullopt;
-    }
-  }
-  return parts;
-}
-
-}  // namespace
 
 void write_past_status(const PastStatus& status, ResultWriter& out) {
   out.array(5);
@@ -35,7 +14,7 @@ void write_past_status(const PastStatus& status, ResultWriter& out) {
 }
 
 std::optional<PastStatus> read_past_status(base::ByteView result) {
-  const auto parts = read_parts<5>(result);
+  const auto parts = read_array<5>(result);
   if (!parts.has_value()) {
     return std::nullopt;
   }
@@ -56,7 +35,7 @@ void write_past_rows(const PastRows& rows, ResultWriter& out) {
 }
 
 std::optional<PastRows> read_past_rows(base::ByteView result) {
-  const auto parts = read_parts<4>(result);
+  const auto parts = read_array<4>(result);
   if (!parts.has_value()) {
     return std::nullopt;
   }
@@ -77,7 +56,7 @@ void write_fixed_moment(const FixedMoment& fixed, ResultWriter& out) {
 }
 
 std::optional<FixedMoment> read_fixed_moment(base::ByteView result) {
-  const auto parts = read_parts<2>(result);
+  const auto parts = read_array<2>(result);
   if (!parts.has_value()) {
     return std::nullopt;
   }

@@ -57,6 +57,7 @@ ostraka_module(
     router.h
     shard.h
     shard_map.h
+    shard_walk.h
     waiter.h
     waiting_room.h
   INTERNAL_HEADERS

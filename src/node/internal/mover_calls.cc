@@ -1,14 +1,13 @@
 // What a run of the mover asks of the directory, of gates and of shards with pieces.
 #include "codec/position.h"
 #include "node/internal/mover_run.h"
+#include "router/shard_walk.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
-#include <set>
 #include <utility>
-#include <vector>
 
 namespace ostraka::node {
 namespace {
@@ -25,21 +24,13 @@ base::Error outdated() {
 
 }  // namespace
 
-// The map may be old: where a shard says that it ends, another one begins.
 struct MoverRun::GateWalk {
   model::KeyspaceId keyspace;
   codec::GateOrder order;
   std::function<void(const Gates&)> then;
-  std::set<std::string> known = {};  // positions
-  std::vector<std::string> left = {};
+  router::ShardWalk shards;
   std::size_t open_calls = 0;
   Gates gates = {};
-
-  void add(const std::string& position) {
-    if (known.insert(position).second) {
-      left.push_back(position);
-    }
-  }
 };
 
 void MoverRun::write(Writing what, Then then) {
@@ -108,25 +99,22 @@ base::Result<DirectoryChange> MoverRun::change_of(const ReadDirectory& now, Writ
 
 void MoverRun::set_gates(model::KeyspaceId keyspace, codec::GateState state, std::uint64_t round,
                          std::function<void(const Gates&)> then) {
-  const auto walk = std::make_shared<GateWalk>(GateWalk{.keyspace = keyspace,
-                                                        .order = {.state = state,
-                                                                  .epoch = progress_.epoch,
-                                                                  .attempt = progress_.attempt,
-                                                                  .round = round,
-                                                                  .log_time_ms = source_time_ms_,
-                                                                  .moment = source_moment_},
-                                                        .then = std::move(then)});
-  walk->add({});
-  for (const model::ShardRecord& shard : parts_.router.map().shards(keyspace)) {
-    walk->add(shard.bounds.lower);
-  }
-  walk_gates(walk);
+  const codec::GateOrder order{.state = state,
+                               .epoch = progress_.epoch,
+                               .attempt = progress_.attempt,
+                               .round = round,
+                               .log_time_ms = source_time_ms_,
+                               .moment = source_moment_};
+  walk_gates(std::make_shared<GateWalk>(GateWalk{.keyspace = keyspace,
+                                                 .order = order,
+                                                 .then = std::move(then),
+                                                 .shards = {parts_.router.map(), keyspace}}));
 }
 
 void MoverRun::walk_gates(const std::shared_ptr<GateWalk>& walk) {
-  for (; walk->open_calls < kGatesAtOnce && !walk->left.empty(); walk->left.pop_back()) {
+  while (walk->open_calls < kGatesAtOnce && walk->shards.has_next()) {
     ++walk->open_calls;
-    calls_.write(codec::set_gate_command(walk->keyspace, walk->left.back(), walk->order),
+    calls_.write(codec::set_gate_command(walk->keyspace, walk->shards.take(), walk->order),
                  on_success([this, walk](const std::string& answer) { on_gate(walk, answer); }));
   }
   if (walk->open_calls == 0) {
@@ -147,7 +135,7 @@ void MoverRun::on_gate(const std::shared_ptr<GateWalk>& walk, const std::string&
   all.round = std::max(all.round, report->round);
   all.log_time_ms = std::max(all.log_time_ms, report->log_time_ms);
   all.moment = std::max(all.moment, report->moment);
-  walk->add(report->upper);
+  walk->shards.note_end(report->upper);
   --walk->open_calls;
   walk_gates(walk);
 }

@@ -2,10 +2,12 @@
 
 #include "router/internal/round.h"
 #include "router/internal/two_phases.h"
+#include "router/shard_walk.h"
 
+#include <algorithm>
 #include <cstddef>
+#include <deque>
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -20,37 +22,30 @@ class EveryShard : public std::enable_shared_from_this<EveryShard> {
         questions_(std::move(questions)),
         deadline_(deadline),
         done_(std::move(done)),
-        statuses_(questions_.size()) {}
-
-  void start() {
-    for (std::size_t i = 0; i < questions_.size(); ++i) {
-      add(i, {});
-      for (const model::ShardRecord& shard :
-           coordinator_.context.map().shards(questions_[i].keyspace)) {
-        add(i, shard.bounds.lower);
-      }
-    }
-    send();
-  }
-
- private:
-  void add(std::size_t question, const std::string& position) {
-    if (const auto [kept, is_new] = asked_.emplace(question, position); is_new) {
-      next_.push_back(questions_[question]);
-      next_.back().key = kept->second;
-      next_questions_.push_back(question);
+        statuses_(questions_.size()) {
+    for (const codec::Operation& question : questions_) {
+      walks_.emplace_back(coordinator_.context.map(), question.keyspace);
     }
   }
 
   void send() {
-    const bool reads = questions_.empty() || codec::is_read(questions_.front().code);
-    run_round(coordinator_,
-              {.operations = std::exchange(next_, {}), .read_only = reads, .deadline = deadline_},
-              [self = shared_from_this(), of = std::exchange(next_questions_, {})](
-                  const RoundOutcome& outcome) { self->take(of, outcome); });
+    RoundRequest request{.read_only = questions_.empty() || codec::is_read(questions_.front().code),
+                         .deadline = deadline_};
+    std::vector<std::size_t> asked;
+    for (std::size_t i = 0; i < questions_.size(); ++i) {
+      while (walks_[i].has_next()) {
+        request.operations.emplace_back(questions_[i]).key =
+            positions_.emplace_back(walks_[i].take());
+        asked.push_back(i);
+      }
+    }
+    run_round(coordinator_, std::move(request),
+              [self = shared_from_this(), of = std::move(asked)](const RoundOutcome& outcome) {
+                self->take(of, outcome);
+              });
   }
 
-  // Where a shard has said that it ends, another one begins.
+ private:
   void take(const std::vector<std::size_t>& questions, const RoundOutcome& outcome) {
     if (!outcome.is_complete()) {
       done_(std::unexpected(
@@ -63,10 +58,10 @@ class EveryShard : public std::enable_shared_from_this<EveryShard> {
         done_(base::fail(base::ErrorCode::malformed, "what a shard says of its past"));
         return;
       }
-      add(questions[i], status->upper);
+      walks_[questions[i]].note_end(status->upper);
       statuses_[questions[i]].push_back(*std::move(status));
     }
-    next_.empty() ? done_(std::move(statuses_)) : send();
+    std::ranges::any_of(walks_, &ShardWalk::has_next) ? send() : done_(std::move(statuses_));
   }
 
   Coordinator& coordinator_;
@@ -74,9 +69,8 @@ class EveryShard : public std::enable_shared_from_this<EveryShard> {
   const base::Instant deadline_;
   std::move_only_function<void(base::Result<PastStatuses>)> done_;
   PastStatuses statuses_;
-  std::set<std::pair<std::size_t, std::string>> asked_;  // question and position
-  std::vector<codec::Operation> next_;
-  std::vector<std::size_t> next_questions_;
+  std::vector<ShardWalk> walks_;  // by question
+  std::deque<std::string> positions_;  // that operations point to
 };
 
 }  // namespace
@@ -85,7 +79,7 @@ void ask_every_shard(Coordinator& coordinator, std::vector<codec::Operation> que
                      base::Instant deadline,
                      std::move_only_function<void(base::Result<PastStatuses>)> done) {
   std::make_shared<EveryShard>(coordinator, std::move(questions), deadline, std::move(done))
-      ->start();
+      ->send();
 }
 
 }  // namespace ostraka::router

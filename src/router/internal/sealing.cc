@@ -3,6 +3,7 @@
 #include "codec/result_value.h"
 #include "router/internal/round.h"
 #include "router/internal/two_phases.h"
+#include "router/shard_walk.h"
 
 #include <iterator>
 #include <map>
@@ -75,17 +76,17 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
            (shard.upper.empty() || position.key < shard.upper);
   }
 
-  // The map may be old: where a shard has said that it ends, another one begins.
   [[nodiscard]] std::set<codec::KeyName> open_positions() const {
     std::set<codec::KeyName> open;
     for (const model::KeyspaceId keyspace : request_.keyspaces) {
-      open.insert({.keyspace = keyspace, .key = {}});
-      for (const model::ShardRecord& shard : coordinator_.context.map().shards(keyspace)) {
-        open.insert({.keyspace = keyspace, .key = shard.bounds.lower});
+      ShardWalk walk(coordinator_.context.map(), keyspace);
+      for (auto each = sealed_.lower_bound({.keyspace = keyspace, .key = {}});
+           each != sealed_.end() && each->first.keyspace == keyspace; ++each) {
+        walk.note_end(each->second.upper);
       }
-    }
-    for (const auto& [lower, shard] : sealed_) {
-      open.insert({.keyspace = lower.keyspace, .key = shard.upper});
+      while (walk.has_next()) {
+        open.insert({.keyspace = keyspace, .key = walk.take()});
+      }
     }
     std::erase_if(open, [this](const codec::KeyName& position) { return is_sealed(position); });
     for (const auto& [lower, shard] : sealed_) {
