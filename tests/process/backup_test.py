@@ -7,12 +7,13 @@ import pathlib
 import random
 import shutil
 import signal
-import subprocess
 import sys
 import tempfile
 import threading
 
-from harness import Cluster, RedisError, binary, die_with_parent, wait_until
+from backups import ask, at, create, empty, restore, running, wait_for_backups
+from harness import wait_until
+from program import FAILED, UNREACHABLE, USAGE, begin, end, order
 
 BANK, SLOTS = 17, 18
 ACCOUNTS = [(BANK, f"{letter}:account") for letter in "aeimquy"] + [
@@ -20,76 +21,13 @@ ACCOUNTS = [(BANK, f"{letter}:account") for letter in "aeimquy"] + [
 TOTAL = 100 * len(ACCOUNTS)
 FAR = 4_000_000_000_000  # a deadline
 LIBRARY = "#!lua name=kept\nredis.register_function('answer', function() return 42 end)"
-FAILED, USAGE, UNREACHABLE = 1, 2, 3
 # A backup that takes long enough to be disturbed, in many files.
 SLOWLY = ("--rate-mb", 0.5, "--file-mb", 0.05)
 FORMAT_1 = pathlib.Path(__file__).parents[2] / "src/backup/testdata/format_1"
 
 
-def begin(*words):
-    return subprocess.Popen([binary(), *map(str, words)], stdout=subprocess.PIPE, text=True,
-                            stderr=subprocess.STDOUT, preexec_fn=die_with_parent)
-
-
-def end(process, code=0, *said):
-    output = process.communicate(timeout=90)[0]
-    assert process.returncode == code, (process.args, process.returncode, output)
-    for words in said:
-        assert words in output, (process.args, words, output)
-    return output
-
-
-def at(node):
-    return "--endpoint", f"127.0.0.1:{node.redis}"
-
-
-def order(node, *words):
-    return end(begin(*words, "--endpoint", f"127.0.0.1:{node.http}"))
-
-
-def create(folder, node, *flags):
-    return begin("backup", "create", folder, *at(node), *(flags or ("--rate-mb", 0)))
-
-
-def restore(folder, node, *flags):
-    return begin("backup", "restore", folder, *at(node), "--http", f"127.0.0.1:{node.http}", *flags)
-
-
 def points(folder):
     return json.loads(end(begin("backup", "list", folder, "--json")))["points"]
-
-
-def ask(node, database, *commands):
-    """The replies; asked again while the node has not heard of the database, or has no leader."""
-    def replies():
-        with node.client() as client:
-            if isinstance(client.pipeline([("SELECT", database)])[0], RedisError):
-                return None
-            got = client.pipeline(commands)
-        errors = [each for each in got if isinstance(each, RedisError)]
-        assert not any(str(each).startswith(("ERR", "WRONG")) for each in errors), errors
-        return None if errors else got
-    return wait_until(replies, 30, f"database {database} answers")
-
-
-@contextlib.contextmanager
-def running(count):
-    with Cluster(count) as cluster:
-        cluster.start_all()
-        wait_for_backups(cluster)
-        yield cluster
-
-
-def wait_for_backups(cluster):
-    def knows(node):
-        with node.client() as client:
-            return client.pipeline([("OSTRAKA.BACKUP", "HISTORY")]) == [0]
-    wait_until(lambda: all(map(knows, cluster.nodes)), 30, "the cluster is at its newest version")
-
-
-def empty(node, *databases):
-    for database in databases:
-        ask(node, database, ("FLUSHDB",))
 
 
 def contents(node, database):

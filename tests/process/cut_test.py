@@ -2,28 +2,21 @@
 gets no error; while the controller is killed; and in a data directory of the first release."""
 
 import json
-import subprocess
 import sys
 import threading
 import time
 
 import redis_py
 import released_data_test as released
-from harness import Cluster, binary, wait_until
+from harness import Cluster, wait_until
+from program import order, tool
 
 KEYS = 20_000
 MEMBERS = 10_000
 
 
-def tool(node, *words):
-    return subprocess.run([binary(), *words, "--endpoint", f"127.0.0.1:{node.http}"],
-                          capture_output=True, text=True, timeout=120, check=False)
-
-
 def alter(node, *words):
-    done = tool(node, "keyspace", "alter", "0", *words)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    return order(node, "keyspace", "alter", 0, *words)
 
 
 def shown(node):
@@ -95,9 +88,7 @@ def under_load(cluster):
     assert "SWAPDB" in said and "is cut by range" in said, said
     assert len(shown(cluster.nodes[1])["shards"]) >= 3
     check_filled(cluster.nodes[2])
-    exported = subprocess.run([binary(), "export", f"{cluster.folder}/dump.rdb", "--endpoint",
-                               f"127.0.0.1:{cluster.nodes[0].redis}"],
-                              capture_output=True, text=True, timeout=120, check=True).stdout
+    exported = order(cluster.nodes[0], "export", f"{cluster.folder}/dump.rdb")
     assert int(exported.split()[1]) >= KEYS + 2, exported
     assert "is whole" in alter(cluster.nodes[1], "--partition", "whole")
     for load in loads:

@@ -7,12 +7,12 @@ import itertools
 import json
 import pathlib
 import random
-import subprocess
 import sys
 import tempfile
 import threading
 
-from harness import Cluster, binary, wait_until
+from harness import Cluster, wait_until
+from program import order, run, tool
 from redis_py import connect, redis
 
 DATABASE = 17
@@ -25,18 +25,6 @@ READS = [("GET", "a:text"), ("PEXPIRETIME", "a:text"), ("HGETALL", "a:hash"), ("
          ("SINTER", "h:set", "x:set"), ("EXISTS", "x:later"), ("KEYS", "*"), ("DBSIZE",),
          ("EVAL_RO", "return {redis.call('LLEN', 'p:list'), redis.call('GET', 'a:text')}", 1,
           "p:list")]
-
-
-def tool(node, *words, text=""):
-    port = node.redis if words[0] == "txn" else node.http
-    return subprocess.run([binary(), *map(str, words), "--endpoint", f"127.0.0.1:{port}"],
-                          input=text, capture_output=True, text=True, timeout=60, check=False)
-
-
-def said(node, *words, **more):
-    done = tool(node, *words, **more)
-    assert done.returncode == 0, (words, done.stderr)
-    return done.stdout
 
 
 def session(node, database=DATABASE):
@@ -147,12 +135,12 @@ def check_policy(node):
     with session(node) as client:
         client.execute_command("OSTRAKA.BEGIN", "AT", -60_000)
         assert "keyspace alter NAME --history" in refusal(client, "GET", "a:text")
-    assert "history: 1h; can be read from 2" in said(node, "keyspace", "alter", "shop",
-                                                     "--history", "60m")
-    assert "history: 10m, for all of databases 0 to 15" in said(node, "keyspace", "alter", 0,
-                                                                "--history", "10m")
-    assert "history: 10m" in said(node, "keyspace", "show", 9)
-    assert said(node, "keyspace", "list").split()[-1] == "1h"
+    assert "history: 1h; can be read from 2" in order(node, "keyspace", "alter", "shop",
+                                                      "--history", "60m")
+    assert "history: 10m, for all of databases 0 to 15" in order(node, "keyspace", "alter", 0,
+                                                                 "--history", "10m")
+    assert "history: 10m" in order(node, "keyspace", "show", 9)
+    assert order(node, "keyspace", "list").split()[-1] == "1h"
     for wrong in ("5", "31d", "-1h", "soon"):
         done = tool(node, "keyspace", "alter", "shop", f"--history={wrong}")
         assert done.returncode == 2 and "at most 30d" in done.stderr, (wrong, done)
@@ -161,9 +149,9 @@ def check_policy(node):
 def check_txn(node, past):
     first = datetime.datetime.fromtimestamp(min(past) // 1000, datetime.timezone.utc)
     time = f"{first:%Y-%m-%dT%H:%M:%S}.{min(past) % 1000:03}Z"
-    assert said(node, "txn", "--db", DATABASE, "--at", time,
-                text="LLEN p:list\n") == f"{LARGE}\ncommitted\n"
-    assert said(node, "txn", "--snapshot", text="INCR n\n") == "1\ncommitted\n"
+    assert order(node, "txn", "--db", DATABASE, "--at", time,
+                 text="LLEN p:list\n") == f"{LARGE}\ncommitted\n"
+    assert order(node, "txn", "--snapshot", text="INCR n\n") == "1\ncommitted\n"
     for flags, code, why in ((["--at", "noon"], 2, "is no time"),
                              (["--at", "2999-01-01T00:00Z"], 1, "has not come yet"),
                              (["--at", "5"], 1, "1970-01-01T00:00:00.005Z"),
@@ -273,14 +261,13 @@ class Load:
         with tempfile.TemporaryDirectory() as folder:
             path = pathlib.Path(folder) / "history.jsonl"
             path.write_text("".join(json.dumps(line) + "\n" for line in self.lines))
-            done = subprocess.run([binary(), "check", "--level", "snapshot", path],
-                                  capture_output=True, text=True, timeout=100, check=False)
+            done = run("check", "--level", "snapshot", path)
         print(f"  {done.stdout.strip()}", flush=True)
         assert done.returncode == 0, done.stderr
 
 
 def first_shard(node):
-    return json.loads(said(node, "shard", "list", "--json"))["shards"][0]
+    return json.loads(order(node, "shard", "list", "--json"))["shards"][0]
 
 
 def main():
@@ -288,8 +275,8 @@ def main():
         cluster.start_all()
         node = cluster.wait_for_leader()
         wait_until(lambda: tool(node, "txn").returncode == 0, 30, "the cluster has transactions")
-        said(node, "keyspace", "create", "shop", "--db", DATABASE, "--partition", "range",
-             "--split-at", "e,m,t", "--split-ops", 0, "--split-bytes", 0)
+        order(node, "keyspace", "create", "shop", "--db", DATABASE, "--partition", "range",
+              "--split-at", "e,m,t", "--split-ops", 0, "--split-bytes", 0)
         for each in cluster.nodes:
             wait_until(lambda each=each: tool(each, "txn", "--db", DATABASE).returncode == 0, 30,
                        "each node knows the keyspace")
@@ -303,14 +290,14 @@ def main():
             client.mset(dict.fromkeys(ACCOUNTS, 0))
         load = Load(cluster.nodes)
         load.go_on("snapshots")
-        said(node, "shard", "split", first_shard(node)["id"], "--at", "a:i")
+        order(node, "shard", "split", first_shard(node)["id"], "--at", "a:i")
         load.go_on("snapshots after a split")
         node.kill()
         load.go_on("snapshots without the leader")
         load.end_and_judge()
         other = cluster.wait_for_leader(other_than=node.name)
         check_past(other, pasts)
-        assert "history: off" in said(other, "keyspace", "alter", 0, "--history", "off")
+        assert "history: off" in order(other, "keyspace", "alter", 0, "--history", "off")
     print("ok")
     return 0
 

@@ -1,0 +1,51 @@
+"""What tests of `ostraka backup` share: the tool, and clusters that know backups."""
+
+import contextlib
+
+from harness import Cluster, RedisError, wait_until
+from program import begin
+
+
+def at(node):
+    return "--endpoint", f"127.0.0.1:{node.redis}"
+
+
+def create(folder, node, *flags):
+    return begin("backup", "create", folder, *at(node), *(flags or ("--rate-mb", 0)))
+
+
+def restore(folder, node, *flags):
+    return begin("backup", "restore", folder, *at(node), "--http", f"127.0.0.1:{node.http}", *flags)
+
+
+def ask(node, database, *commands):
+    """The replies; asked again while the node has not heard of the database, or has no leader."""
+    def replies():
+        with node.client() as client:
+            if isinstance(client.pipeline([("SELECT", database)])[0], RedisError):
+                return None
+            got = client.pipeline(commands)
+        errors = [each for each in got if isinstance(each, RedisError)]
+        assert not any(str(each).startswith(("ERR", "WRONG")) for each in errors), errors
+        return None if errors else got
+    return wait_until(replies, 30, f"database {database} answers")
+
+
+@contextlib.contextmanager
+def running(count):
+    with Cluster(count) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        yield cluster
+
+
+def wait_for_backups(cluster):
+    def knows(node):
+        with node.client() as client:
+            return client.pipeline([("OSTRAKA.BACKUP", "HISTORY")]) == [0]
+    wait_until(lambda: all(map(knows, cluster.nodes)), 30, "the cluster is at its newest version")
+
+
+def empty(node, *databases):
+    for database in databases:
+        ask(node, database, ("FLUSHDB",))
