@@ -147,6 +147,8 @@ class BackupCommand final : public Command {
         ->add_option("--patience", patience_seconds_,
                      "Seconds for which a cluster that does not serve is asked again (60)")
         ->check(CLI::Range(0, 86'400));
+    create_->add_flag("--any-clocks", takes_any_clocks_,
+                      "Also when a shard's clock is far ahead; history then has a gap that long");
     create_->footer(
         "The first point has everything, later ones what has changed. After a break the same\n"
         "command goes on where it was, through any node.\n"
@@ -210,7 +212,8 @@ class BackupCommand final : public Command {
 
   [[nodiscard]] BackupClient::Options client_options() const {
     return {.patience = std::chrono::seconds(patience_seconds_),
-            .lease_ms = std::int64_t{lease_seconds_} * 1000};
+            .lease_ms = std::int64_t{lease_seconds_} * 1000,
+            .takes_any_clocks = takes_any_clocks_};
   }
 
   int create() {
@@ -243,6 +246,12 @@ class BackupCommand final : public Command {
       complain(error.context + "; the same command goes on with this backup, through any node");
       return kExitUnreachable;
     }
+    if (error.code == base::ErrorCode::clocks_differ) {
+      complain(error.context +
+               "; run a time service on every node. --any-clocks makes the backup all the same, "
+               "but for that long no read or restore at a time has what is written behind it");
+      return kExitFailed;
+    }
     complain(error.code == base::ErrorCode::corruption
                  ? error.context + "; --full makes a point that needs no earlier one"
                  : error.context);
@@ -259,6 +268,7 @@ class BackupCommand final : public Command {
   double file_mb_ = 64;
   int lease_seconds_ = 600;
   int patience_seconds_ = 60;
+  bool takes_any_clocks_ = false;
   bool as_json_ = false;
   CLI::App* create_ = nullptr;
   CLI::App* list_ = nullptr;

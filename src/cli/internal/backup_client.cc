@@ -14,6 +14,11 @@ constexpr std::chrono::milliseconds kBackupPause{100};
 
 // `busy`: it passes.
 base::Error error_in(const std::string& reply) {
+  // It may last for hours.
+  if (const std::size_t at = reply.find(text_of(base::ErrorCode::clocks_differ));
+      at != std::string::npos) {
+    return {base::ErrorCode::clocks_differ, reply.substr(at)};
+  }
   if (is_passing(reply) || reply.starts_with("TOOSTALE") || reply.starts_with("ERR DB index")) {
     return {base::ErrorCode::busy, reply};
   }
@@ -123,7 +128,8 @@ base::Result<std::vector<codec::FixedMoment>> BackupClient::fix(
     std::span<const backup::Hold> holds) {
   // Until it is renewed, which follows at once. This one cannot be given back.
   constexpr std::int64_t kFixedLeaseMs = 15'000;
-  return hold({kBackupCommand, "FIX", std::to_string(kFixedLeaseMs)}, holds);
+  const char* const question = options_.takes_any_clocks ? "FORCE" : "FIX";
+  return hold({kBackupCommand, question, std::to_string(kFixedLeaseMs)}, holds);
 }
 
 base::Result<std::vector<codec::FixedMoment>> BackupClient::renew(

@@ -22,6 +22,7 @@ class BackupClient final : public backup::Source {
   struct Options {
     std::chrono::seconds patience{60};
     std::int64_t lease_ms = 0;
+    bool takes_any_clocks = false;  // a moment is fixed however far it is ahead of a shard
   };
   BackupClient(RedisServer server, Options options, Progress& progress);
 

@@ -69,7 +69,7 @@ class EveryShard : public std::enable_shared_from_this<EveryShard> {
   const base::Instant deadline_;
   std::move_only_function<void(base::Result<PastStatuses>)> done_;
   PastStatuses statuses_;
-  std::vector<ShardWalk> walks_;  // by question
+  std::vector<ShardWalk> walks_;       // by question
   std::deque<std::string> positions_;  // that operations point to
 };
 

@@ -7,6 +7,8 @@
 #include "router/internal/two_phases.h"
 
 #include <algorithm>
+#include <limits>
+#include <string>
 #include <utility>
 
 namespace ostraka::router {
@@ -45,6 +47,12 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
   }
 
  private:
+  struct Clock {
+    codec::Moment now = 0;
+    model::KeyspaceId keyspace = {};
+  };
+  static constexpr codec::Moment kNoBound = std::numeric_limits<codec::Moment>::max() / 2;
+
   void on_held(const PastStatuses& statuses) {
     SealRequest request{.name = name_, .keyspaces = {}, .deadline = {}};
     std::int64_t shards = 0;
@@ -57,6 +65,10 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
     }
     if ((operations_.front().flags & codec::kPastRenews) != 0) {
       answer();
+      return;
+    }
+    if (const base::Status clocks = check_clocks(statuses); !clocks.has_value()) {
+      done_(std::unexpected(clocks.error()));
       return;
     }
     unseal_at_ = std::min(attempt_->deadline, coordinator_.context.executor.now() + kSealedAtMost +
@@ -72,9 +84,47 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
                    });
   }
 
+  // A shard that is taken along stands at the moment until its log time has caught up: its history
+  // would have no time for all that is written meanwhile.
+  base::Status check_clocks(const PastStatuses& statuses) {
+    if ((operations_.front().flags & codec::kPastAnyDistance) != 0) {
+      return {};
+    }
+    Clock latest{.now = 0};
+    Clock earliest{.now = kNoBound};  // of those with a history
+    for (std::size_t i = 0; i < operations_.size(); ++i) {
+      for (const codec::PastStatus& status : statuses[i]) {
+        const Clock clock{.now = status.now, .keyspace = operations_[i].keyspace};
+        latest = clock.now > latest.now ? clock : latest;
+        earliest = status.policy_ms != 0 && clock.now < earliest.now ? clock : earliest;
+      }
+    }
+    moment_max_ = earliest.now + codec::kMomentsApartMax;
+    if (latest.now <= moment_max_) {
+      return {};
+    }
+    const std::int64_t seconds = (latest.now - earliest.now) / codec::kMomentsPerMs / 1000;
+    return base::fail(base::ErrorCode::clocks_differ,
+                      shard_of(latest.keyspace) + " is " + std::to_string(seconds) +
+                          " s ahead of " + shard_of(earliest.keyspace) + ", which keeps history");
+  }
+
+  [[nodiscard]] std::string shard_of(model::KeyspaceId keyspace) const {
+    if (!model::is_partitioned(keyspace)) {
+      return "the home shard";
+    }
+    const model::KeyspaceRecord* const record = coordinator_.context.map().keyspace(keyspace);
+    return record == nullptr ? "a shard" : "a shard of keyspace '" + record->name + "'";
+  }
+
   void on_sealed(Sealed sealed) {
     shards_ = std::move(sealed.shards);
     moment_ = sealed.moments.latest;
+    if (moment_ > moment_max_) {  // a clock has jumped just now: the next try says which
+      coordinator_.release(name_, shards_, {});
+      done_(base::fail(base::ErrorCode::conflict));
+      return;
+    }
     const auto home =
         std::ranges::find_if_not(operations_, model::is_partitioned, &codec::Operation::keyspace);
     if (home == operations_.end()) {
@@ -147,6 +197,7 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
   std::vector<codec::KeyName> shards_;  // that are sealed
   base::Instant unseal_at_;
   codec::Moment moment_ = 0;
+  codec::Moment moment_max_ = kNoBound;
 };
 
 }  // namespace

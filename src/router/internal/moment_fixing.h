@@ -16,7 +16,8 @@ namespace ostraka::router {
 
 [[nodiscard]] bool only_fixes_moment(const std::vector<codec::Operation>& operations);
 
-// Errors are definite; conflict: another try may do.
+// Errors are definite; conflict: another try may do. clocks_differ, unless kPastAnyDistance: it
+// would be far ahead of a shard that keeps history.
 void fix_moment(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
                 std::vector<codec::Operation> operations, OnAnswer done);
 

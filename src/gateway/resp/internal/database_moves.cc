@@ -124,6 +124,11 @@ base::Error explain_by_move(const ServerContext& server, base::ByteView command,
   codec::CommandReader reader(command);
   for (codec::Operation each;
        error.code == base::ErrorCode::not_found && reader.next(each).value_or(false);) {
+    // A backup asks for the keyspace itself, not for a database's number: that one is gone for
+    // good.
+    if (each.code == codec::OpCode::fix_moment || each.code == codec::OpCode::past_rows) {
+      break;
+    }
     if (has_moved(server, each.keyspace) || has_moved(server, each.keyspace2)) {
       return {base::ErrorCode::database_moves, {}};
     }

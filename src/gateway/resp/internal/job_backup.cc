@@ -107,11 +107,14 @@ class BackupJob final : public Job {
       return moment_ >= 0;
     }
     if (is("fix", 3, kAny)) {
-      return ask_moment(context.call, {}, arguments);
+      return ask_moment(context.call, 0, {}, arguments);
+    }
+    if (is("force", 3, kAny)) {
+      return ask_moment(context.call, codec::kPastAnyDistance, {}, arguments);
     }
     if (is("renew", 4, kAny)) {
       return backup_number(arguments[0]).has_value() &&
-             ask_moment(context.call, arguments[0], arguments.subspan(1));
+             ask_moment(context.call, codec::kPastRenews, arguments[0], arguments.subspan(1));
     }
     return is("rows", 5, 5) && ask_rows(context.call, arguments);
   }
@@ -160,7 +163,8 @@ class BackupJob final : public Job {
   }
 
   // With an `owner` no moment is fixed, and a lease of nothing ends its hold.
-  bool ask_moment(codec::CommandBuilder& call, base::ByteView owner, Arguments arguments) {
+  bool ask_moment(codec::CommandBuilder& call, std::uint32_t flags, base::ByteView owner,
+                  Arguments arguments) {
     const std::int64_t lease_ms = backup_number(arguments[0]).value_or(-1);
     for (std::size_t i = 1; i + 1 < arguments.size(); i += 2) {
       const std::optional<model::KeyspaceId> part = backup_part(arguments[i]);
@@ -170,7 +174,7 @@ class BackupJob final : public Job {
       }
       call.add({.code = codec::OpCode::fix_moment,
                 .keyspace = *part,
-                .flags = owner.empty() ? 0 : codec::kPastRenews,
+                .flags = flags,
                 .number = lease_ms,
                 .number2 = *from,
                 .key2 = owner});
