@@ -247,6 +247,18 @@ TEST_F(Points, ABreakAtAnyAnswerCostsOnlyTheLastFile) {
   }
 }
 
+TEST_F(Points, ASlowOneGoesOnBehindABreakThoughItHasFilledNoFile) {
+  change(200);
+  options_.file_bytes = 1U << 20U;
+  cluster_.pace_ms = options_.lease_ms / 5;
+  cluster_.breaks_at = 13;  // two leases on, in the second part
+  ASSERT_FALSE(make().has_value());
+  const codec::Moment moment = cluster_.moment;
+  EXPECT_EQ(make().value().moment, moment);
+  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("going on")));
+  expect_point(1);
+}
+
 TEST_F(Points, ALossOfPowerAtAnyStepLeavesEarlierOnesWholeAndIsMadeGood) {
   change(10);
   ASSERT_TRUE(make().has_value());

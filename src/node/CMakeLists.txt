@@ -139,6 +139,7 @@ ostraka_module(
     channels_test.cc
     clock_report_test.cc
     cluster_test.cc
+    cutting_faults_test.cc
     cutting_test.cc
     directory_access_test.cc
     engine_test.cc
@@ -156,6 +157,7 @@ ostraka_module(
     merge_clients_test.cc
     merge_recovery_test.cc
     merge_test.cc
+    moments_test.cc
     node_test.cc
     node_world_test.h
     open_transactions_test.cc
@@ -173,6 +175,7 @@ ostraka_module(
     shard_report_test.cc
     snapshots_test.cc
     spread_scripts_test.cc
+    staging_world_test.h
     start_room_test.cc
     survivor_test.cc
     version_raise_test.cc

@@ -39,6 +39,13 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     add_test(NAME sim.kept.${scenario}.${seed} COMMAND ostraka sim --scenario ${scenario} --seed ${seed})
     set_tests_properties(sim.kept.${scenario}.${seed} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
+  # A database is cut under the other engines, too.
+  foreach(engine IN ITEMS multi-paxos zab)
+    foreach(scenario IN ITEMS cut_calm cut_faults cut_steps)
+      add_test(NAME sim.${scenario}.${engine} COMMAND ostraka sim --scenario ${scenario} --engine ${engine})
+      set_tests_properties(sim.${scenario}.${engine} PROPERTIES LABELS sim TIMEOUT 300)
+    endforeach()
+  endforeach()
   # Under ZAB: 11 and 14 found candidates that were elected for ever by nodes that could not reach
   # them, and a snapshot that a leader refused to send before it served.
   # members: a leader went on before its invariants had heard what it had applied.

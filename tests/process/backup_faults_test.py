@@ -1,0 +1,206 @@
+"""What happens to `backup` and `import` at one of their commands: the cluster is busy, a client
+writes into the target, the tool dies, a database is cut. And a backup with a clock far ahead."""
+
+import json
+import pathlib
+import random
+import shutil
+import sys
+import tempfile
+import time
+import types
+
+from backups import ask, at, create, empty, restore, running, wait_for_backups
+from clock_shift import ClockShift
+from harness import Cluster, wait_until
+from program import FAILED, begin, end, order
+from relay import Relay
+
+HOUR = 3600
+SHOP = 17
+
+
+def check_busy_cluster(top, source, target):
+    """A stream takes no entry behind a later one, so none may be overtaken."""
+    rng = random.Random(1)
+    sizes = {2000: 300_000}  # too large to share a command
+    ask(source, 1, *(("XADD", "stream", f"{i}-1", "f", rng.randbytes(sizes.get(i, 400)))
+                     for i in range(1, 3001)))
+    ask(source, 1, ("XGROUP", "CREATE", "stream", "g", 0),
+        ("XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", "stream", ">"))
+    end(create(top / "stream", source))
+    order(source, "export", top / "dump.rdb")
+
+    def busy(_):
+        return b"-BUSY too much to do\r\n"
+
+    def done_unknown(send):
+        send()
+        return b"-UNKNOWN outcome\r\n"
+
+    def by_restore(node):
+        return restore(top / "stream", node, "--db", 1)
+
+    def by_import(node):
+        return begin("import", top / "dump.rdb", *at(node))
+    reads = (("XRANGE", "stream", "-", "+"), ("XPENDING", "stream", "g"))
+    expected = ask(source, 1, *reads)
+    for load, act, entry in ((by_import, busy, 700),
+                             *((by_restore, busy, each) for each in (1, 1999, 2000, 3000)),
+                             *((by_restore, done_unknown, each) for each in (700, 2000))):
+        with Relay(target, [f"{entry}-1"], act) as relay:
+            end(load(relay))
+        found = ask(target, 1, *reads)
+        assert found == expected, (load.__name__, act.__name__, entry, len(found[0]))
+        empty(target, 1)
+    empty(source, 1)
+
+
+def break_restore(folder, target, word, *flags):
+    """The tool dies at the first command with the word, which is not done."""
+    def kill(_):
+        wait_until(lambda: tools, 30, "the tool is known")[0].kill()
+        raise OSError
+    tools = None
+    with Relay(target, [word], kill) as relay:
+        tools = [restore(folder, relay, *flags)]
+        end(tools[0], -9)
+
+
+def check_strangers_in_the_target(folder, source, target):
+    ask(source, 1, ("MSET", "first", 1, "second", 1))
+    ask(source, 2, ("SET", "third", 1))
+    end(create(folder, source))
+
+    def write_beside(send):
+        ask(target, 2, ("SET", "third", "a client's"))
+        return send()
+    with Relay(target, ["second"], write_beside) as relay:
+        end(restore(folder, relay), FAILED, "database 2 has got keys meanwhile")
+    assert ask(target, 2, ("GET", "third")) == [b"a client's"]
+    empty(target, 1, 2)
+
+    # The note of the broken run does not excuse keys of a database that it has not come to.
+    break_restore(folder, target, "second")
+    ask(target, 2, ("SET", "third", "a client's"))
+    end(restore(folder, target), FAILED, "not empty: database 2")
+    assert ask(target, 2, ("GET", "third")) == [b"a client's"]
+    empty(target, 2)
+    end(restore(folder, target), 0, "going on", "3 keys")
+    for node in (source, target):
+        empty(node, 1, 2)
+
+
+def check_key_that_expires_meanwhile(folder, source, target):
+    """A large one gets its deadline behind its last piece. It passes for the tool alone."""
+    rng = random.Random(2)
+    items = [rng.randbytes(400) for _ in range(3000)]
+    items[2000] = b"here"
+    deadline = int(time.time() + HOUR) * 1000
+    ask(source, 1, ("RPUSH", "list", *items), ("PEXPIREAT", "list", deadline))
+    end(create(folder, source))
+    break_restore(folder, target, "here", "--db", 1)
+    length, left = ask(target, 1, ("LLEN", "list"), ("PTTL", "list"))
+    assert 0 < length <= 2000 and left == -1, (length, left)
+    later = types.SimpleNamespace(folder=folder)
+    ClockShift(later).set_wall(2 * HOUR)
+    end(begin("backup", "restore", folder, *at(target), "--db", 1, prefix=later.prefix),
+        0, "expired since: 1")
+    assert ask(target, 1, ("PEXPIRETIME", "list")) == [deadline]
+    for node in (source, target):
+        empty(node, 1)
+
+
+class Shuttle:
+    """Database 3 of a source, whose count is raised together with one in another keyspace."""
+
+    KEYS = [f"{letter}:{i}" for letter in "az" for i in range(2000)]
+
+    def __init__(self, node):
+        self.node = node
+        order(node, "keyspace", "create", "shop", "--db", SHOP, "--partition", "slots")
+        ask(node, 3, ("MSET", *(word for key in self.KEYS for word in (key, key * 50))))
+        ask(node, SHOP, ("PING",))
+        self.count = 0
+
+    def raise_count(self):
+        self.count = ask(self.node, 3, ("MULTI",), ("INCR", "count"), ("SELECT", SHOP),
+                         ("INCR", "count"), ("EXEC",))[-1][0]
+
+    def is_at_rest(self):
+        return "move" not in json.loads(order(self.node, "keyspace", "show", 3, "--json"))
+
+    def back_up(self, folder, words, partition, *flags):
+        """The move is ordered in front of the tool's command with these words."""
+        def move(send):
+            self.raise_count()
+            order(self.node, "keyspace", "alter", 3, "--partition", partition, *flags,
+                  *(("--split-at", "m") if partition == "range" else ()))
+            self.raise_count()
+            return send()
+        self.raise_count()
+        with Relay(self.node, words, move) as relay:
+            said = end(create(folder, relay))
+        wait_until(self.is_at_rest, 60, "the move has ended")
+        return said
+
+    def check_restored(self, folder, target, count):
+        end(restore(folder, target, "--db", f"3,{SHOP}"), 0, f"{len(self.KEYS) + 2} keys")
+        counts = [int(ask(target, database, ("GET", "count"))[0]) for database in (3, SHOP)]
+        assert counts == [count, count], (counts, count)
+        assert ask(target, 3, ("MGET", *self.KEYS)) == [[key.encode() * 50 for key in self.KEYS]]
+        empty(target, 3, SHOP)
+
+
+def check_database_that_moves(folder, source, target):
+    shuttle = Shuttle(source)
+    # The keys have left the home shard when it is read, and are in its past.
+    assert "anew" not in shuttle.back_up(folder, ["ROWS"], "range")
+    shuttle.check_restored(folder, target, shuttle.count - 2)
+    # A keyspace takes its past with it; or the moment has other keyspaces than were listed.
+    for words, partition in ((["ROWS"], "whole"), (["FIX"], "slots"), (["FIX"], "whole")):
+        assert "beginning anew" in shuttle.back_up(folder, words, partition), (words, partition)
+        shuttle.check_restored(folder, target, shuttle.count)
+    # The moment falls into the copy.
+    for partition in ("range", "whole"):
+        shuttle.back_up(folder, ["FIX"], partition, "--no-wait")
+        shuttle.check_restored(folder, target, shuttle.count)
+
+
+def check_clock_far_ahead(folder, target):
+    with Cluster(3) as cluster:
+        clocks = {node.name: ClockShift(node) for node in cluster.nodes}
+        cluster.start_all()
+        wait_for_backups(cluster)
+        node = cluster.nodes[0]
+        order(node, "keyspace", "create", "lone", "--db", SHOP, "--partition", "range",
+              "--replicas", 1)
+        order(node, "keyspace", "alter", 0, "--history", "1h")
+        ask(node, SHOP, ("SET", "key", "value"))
+        shown = json.loads(order(node, "keyspace", "show", "lone", "--json"))
+        clocks[shown["shards"][0]["copies"][0]].set_wall(HOUR)
+        # A deadline is counted from the log time, which takes a moment to follow.
+        wait_until(lambda: ask(node, SHOP, ("SET", "key", "later", "EX", HOUR),
+                               ("EXPIRETIME", "key"))[1] > time.time() + 1.5 * HOUR,
+                   30, "the shard is ahead")
+        end(create(folder, node), FAILED, "'lone' is 3", "ahead of the home shard", "--any-clocks")
+        end(create(folder, node, "--any-clocks"), 0, "point 1")
+    end(restore(folder, target, "--db", SHOP), 0, "1 keys")
+    assert ask(target, SHOP, ("GET", "key")) == [b"later"]
+
+
+def main():
+    top = pathlib.Path(tempfile.mkdtemp(prefix="ostraka-backup-"))
+    with running(1) as one, running(1) as other:
+        source, target = one.nodes[0], other.nodes[0]
+        check_busy_cluster(top, source, target)
+        check_strangers_in_the_target(top / "strangers", source, target)
+        check_key_that_expires_meanwhile(top / "expiring", source, target)
+        check_database_that_moves(top / "moving", source, target)
+        check_clock_far_ahead(top / "clocks", target)
+    shutil.rmtree(top)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
