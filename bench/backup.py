@@ -70,6 +70,7 @@ def in_turn(args: argparse.Namespace, system: Any) -> None:
     for _ in range(args.rounds):
         with tempfile.TemporaryDirectory(dir=args.data) as folder:
             backup = create(args, system, os.path.join(folder, "backup"))
+            time.sleep(1)  # the pause that fixes its moment comes once in minutes, not in each load
             during.append(p99_ms(args, system))
             if backup.poll() is not None:
                 sys.exit("the backup was over too soon: take more --keys")
