@@ -59,11 +59,12 @@ _ostraka() {
     'bench') words='--backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --value-size --warmup --weights --zookeeper' ;;
     'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
     'check') words='--help --json --level --model' ;;
-    'lab') words='--help list run serve show' ;;
+    'lab') words='--help export list run serve show' ;;
     'lab list') words='--help' ;;
     'lab show') words='--help' ;;
-    'lab run') words='--do --help --out --scenario --seed --set' ;;
+    'lab run') words='--animated --do --help --out --scenario --seed --set' ;;
     'lab serve') words='--help --http' ;;
+    'lab export') words='--help --site' ;;
     'version') words='--help' ;;
     'completion') words='--help' ;;
     'manual') words='--all --help --table' ;;

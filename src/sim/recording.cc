@@ -77,6 +77,26 @@ lab::Fields fields_of(const Message& message) {
   return fields;
 }
 
+bool is_heartbeat(std::string_view kind) {
+  return kind.starts_with("heartbeat") || kind == "ping" || kind == "pong";
+}
+
+// The terms of the last entries; what those hold is the driver's.
+lab::LogView tail_of(const protocol::Protocol& protocol, const protocol::ProtocolStatus& status) {
+  constexpr std::uint64_t kCells = 12;
+  const std::uint64_t end = status.last_index.value() + 1;
+  lab::LogView log{.first = std::max(
+                       {status.first_index.value(), end - std::min(end, kCells), std::uint64_t{1}}),
+                   .cells = {},
+                   .durable = status.durable_index.value(),
+                   .committed = status.commit.value()};
+  for (std::uint64_t index = log.first; index < end; ++index) {
+    const model::Term term = protocol.term_at(model::LogIndex{index});
+    log.cells.push_back({.term = term.is_none() ? "" : std::to_string(term.value()), .value = {}});
+  }
+  return log;
+}
+
 std::string joined(const std::vector<std::string>& names) {
   return fmt::format("{}", fmt::join(names, ", "));
 }
@@ -222,6 +242,7 @@ void Recording::sent(const Message& message) {
   told.to = process_of(message.to);
   told.kind = kind_name_(message.kind);
   told.fields = fields_of(message);
+  told.is_routine = is_heartbeat(told.kind);
   told.sent = step.at;
   told.ends = step.at;
   told.send_event = step.id;
@@ -257,6 +278,13 @@ void Recording::stepped(const protocol::Effects& effects, const protocol::Protoc
        fmt::format("{} to {}, durable {}", status.first_index.value(), status.last_index.value(),
                    status.durable_index.value()));
   show(step, "commit", fmt::format("{}", status.commit.value()));
+  const auto is_of_log = [](const auto& line) {
+    return line.first == "log" || line.first == "commit";
+  };
+  if (!effects.append.entries.empty() || std::ranges::any_of(step.state, is_of_log)) {
+    step.log = tail_of(protocol, status);
+    step.log->cut_from = effects.append.truncate_from.value_or(model::LogIndex{}).value();
+  }
   const bool speaks = !step.sent.empty() || !step.state.empty() || !effects.trace.empty();
   const bool is_quiet_kind = step.kind == EventKind::timer || step.kind == EventKind::durable ||
                              step.kind == EventKind::input;
@@ -367,6 +395,9 @@ void Recording::Before::take(const RecordEvent& event) {
   } else {
     fold(event, shown[event.process]);
   }
+  if (event.log.has_value()) {
+    logs[event.process] = *event.log;
+  }
   if (event.kind == EventKind::crash) {
     down.insert(event.process);
   } else if (event.kind == EventKind::restart) {
@@ -411,6 +442,9 @@ void Recording::tell_before(lab::Record& record) const {
     RecordEvent& note = tell(process, EventKind::note, "stands like this when the record begins");
     note.topic = "before";
     note.state.assign(shown.begin(), shown.end());
+    if (const auto log = before_.logs.find(process); log != before_.logs.end()) {
+      note.log = log->second;
+    }
   }
 }
 

@@ -65,6 +65,7 @@ class Recording {
   struct Before {
     void take(const lab::RecordEvent& event);
     std::map<lab::ProcessId, std::map<std::string, std::string>> shown = {};
+    std::map<lab::ProcessId, lab::LogView> logs = {};
     std::set<lab::ProcessId> down = {};
     std::vector<std::string> cuts = {};
   };

@@ -43,6 +43,10 @@ class Lesson {
     schedule();
     load_->start();
     watch();
+    // The clients' writes go on all the time, and are not what this lesson is about.
+    for (lab::RecordMessage& message : record_.messages) {
+      message.is_routine = message.kind == "append";
+    }
     judge();
     record_.plots = {std::move(copies_), std::move(writes_)};
   }

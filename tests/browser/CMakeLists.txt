@@ -1,7 +1,7 @@
 # The viewer of the laboratory: its logic by node, its pages in Chromium. What is missing is told as
 # "skipped: reason"; scripts/install-deps --test brings it.
 if(BUILD_TESTING)
-  foreach(part logic modules)
+  foreach(part logic story modules)
     add_test(NAME viewer.${part} COMMAND sh run.sh ${part}_test.mjs
              WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
     set_tests_properties(viewer.${part} PROPERTIES LABELS unit SKIP_RETURN_CODE 77 TIMEOUT 60)
@@ -14,7 +14,7 @@ if(NOT TARGET ostraka OR NOT BUILD_TESTING OR OSTRAKA_FUZZ OR OSTRAKA_SANITIZE)
 endif()
 foreach(name IN ITEMS
     load start play step drop link history faults keyboard hover wrong file open simulation
-    simulation_file drag long export tour narrow motion
+    simulation_file drag long export tour narrow motion opening folds cells pictures site
     overlaps)
   add_test(NAME browser.${name}
            COMMAND sh run.sh browser_test.mjs ${name}

@@ -6,6 +6,8 @@ import {join} from "node:path";
 import {
   ostraka, playUntilAMessageFlies, pointIn, toNextRun, verdictOf, World} from "./harness.mjs";
 import {letFall, showsViolation, simulate} from "./simulated.mjs";
+import {foldsOpenAndClose, logsAreCells, opensWhereDecided, siteWorksUnderAPath,
+  startShowsEachProtocol} from "./story_pages.mjs";
 import {checkStop, TOLD} from "./told.mjs";
 
 const ONE = "protocol=basic_paxos&scenario=one_proposer&seed=1";
@@ -69,12 +71,14 @@ const tests = {
 
   async play(world) {
     const page = await world.run(ONE);
+    await page.locator("#to-end").click();
+    await cursorIs(page, "end");
     await page.locator("#rewind").click();
-    await cursorIs(page, 0);
+    await cursorIs(page, null);
     assert.ok(await page.locator(".dg-group.dg-future").count() > 5);
     await playUntilAMessageFlies(page, () => page.locator("#play").click());
     await page.waitForFunction(() => document.getElementById("play").textContent === "Play");
-    await cursorIs(page, null);
+    await cursorIs(page, "end");
     assert.equal(await page.locator(".dg-future").count(), 0);
   },
 
@@ -82,8 +86,6 @@ const tests = {
     const page = await world.run(ONE);
     const run = await world.get(`api/run?${ONE}`);
     const moments = [...new Set(run.events.map((event) => event.time))];
-    await page.keyboard.press("Home");
-    await cursorIs(page, moments[0]);
     await page.keyboard.press("ArrowRight");
     await page.keyboard.press("ArrowRight");
     await cursorIs(page, moments[2]);
@@ -96,7 +98,7 @@ const tests = {
     await page.locator("#back").click();
     await cursorIs(page, moments[1]);
     await page.keyboard.press("End");
-    await cursorIs(page, null);
+    await cursorIs(page, "end");
   },
 
   async drop(world) {
@@ -498,6 +500,12 @@ const tests = {
     const seen = await page.evaluate(() => [...window.seen].length);
     assert.ok(seen > 3 && seen <= new Set(run.events.map((event) => event.time)).size + 1);
   },
+
+  async opening(world) { await opensWhereDecided(world); },
+  async folds(world) { await foldsOpenAndClose(world); },
+  async cells(world) { await logsAreCells(world); },
+  async pictures(world) { await startShowsEachProtocol(world); },
+  async site(world) { await siteWorksUnderAPath(world); },
 
   // No two texts of a picture lie over each other, in any scenario and size.
   async overlaps(world) {

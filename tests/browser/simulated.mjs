@@ -16,6 +16,7 @@ export function simulate(folder, ending) {
 export async function showsViolation(page) {
   await page.locator("svg.dg").waitFor();
   assert.equal(await page.locator("#heads .head").count(), 5);
+  assert.ok(await page.locator("#heads .cell-committed").count() > 0, "logs are cells");
   assert.ok(await page.locator(".dg-message").count() > 20);
   assert.equal(await verdictOf(page, "safety"), "violated");
   await page.locator('[data-property="safety"]', {hasText: "a quorum has"}).waitFor();

@@ -65,7 +65,7 @@ def check_help():
     for words in ("", "server", "demo", "status", "leader", "leader transfer", "member",
                   "member list", "member add", "member promote", "member remove", "get", "put",
                   "del", "scan", "bench", "sim", "lab", "lab list", "lab show", "lab run",
-                  "lab serve", "check", "version", "completion", "txn"):
+                  "lab serve", "lab export", "check", "version", "completion", "txn"):
         code, out, _ = run(*words.split(), "--help")
         assert code == 0 and "xample" in out and "ostraka " + words in out, f"{words}: {out}"
 

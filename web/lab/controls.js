@@ -26,6 +26,7 @@ export function bindControls(app) {
     rewind: () => app.rewind(), back: () => app.stepBack(), play: () => app.toggle(),
     forth: () => app.stepOn(), "to-end": () => app.toEnd(), help: () => app.help(),
     theme: () => app.switchTheme(), large: () => app.switchLarge(),
+    unfold: () => app.switchFolds(),
     open: () => byId("file").click(), "tour-start": () => app.goTour(1),
   };
   for (const [id, act] of Object.entries(clicks)) byId(id).addEventListener("click", act);
@@ -47,7 +48,7 @@ export function bindControls(app) {
     if (isMenuOpen() && !isInside) closeMenu();
   });
   byId("cursor").addEventListener("input", ({target}) =>
-    app.moveTo(app.run.moments[Number(target.value)]));
+    app.moveTo(app.layout.moments[Number(target.value)]));
   byId("speed").replaceChildren(...SPEEDS.map((it) => el("option", {value: it}, `${it}×`)));
   byId("speed").addEventListener("change", ({target}) => {
     app.speed = Number(target.value);

@@ -2,6 +2,7 @@
 // of many thousand events stay quick; a whole picture is drawn for export.
 import {svg} from "./dom.js";
 import {timeText, touchedMessages} from "./words.js";
+import {logStrip} from "./cells.js";
 
 const BEYOND = 900;  // pixels that are drawn above and below the visible part
 
@@ -101,6 +102,8 @@ export class Diagram {
       this.veil,
       svg("g", {class: "dg-groups"}, groups.map((group) => this.group(group))),
       svg("g", {class: "dg-labels"}, lines.map((line) => this.messageLabel(line))),
+      svg("g", {}, layout.breaks.filter((it) => it.fold && near(it.y, it.y))
+        .map((it) => this.fold(it))),
       svg("g", {class: "dg-crosses"}, lines.map((line) => this.cross(line))),
       this.flight, this.cursor);
     this.moveTo(this.time);
@@ -125,8 +128,13 @@ export class Diagram {
       svg("path", {class: "dg-break", d: `M${layout.gutter - 6} ${it.y - 3}H${layout.width}` +
         `M${layout.gutter - 6} ${it.y + 3}H${layout.width}`}),
       svg("text", {class: "dg-tick dg-gap", x: x + 4, y: it.y + 4, "text-anchor": "end"},
-        `${it.text} ⋮`)));
+        it.text)));
     return [...ticks, ...breaks];
+  }
+
+  fold({label, y, from}) {
+    return svg("g", {class: "dg-fold", "data-fold": from}, svg("title", {}, "Click to show them"),
+      textLines(label, label.x, y, this.layout, "dg-fold-text"));
   }
 
   cut(cut) {
@@ -207,6 +215,7 @@ export class Diagram {
       parts.push(svg("circle", {class: "dg-proof", cx: group.x, cy: group.y, r: 11 * layout.unit}));
     }
     group.rows.forEach((row, i) => parts.push(this.row(row, group, i === 0 ? rest : [])));
+    if (group.strip) parts.push(logStrip(group.strip));
     if (group.rows.length === 0) parts.push(this.mark(strongest(rest), group.x, group.y));
     return this.whenReached(svg("g", {class: "dg-group", "data-group": index}, parts), group.time);
   }

@@ -62,6 +62,7 @@ export function pictureOf(run, layout) {
 export function exportMenu(app, x, y) {
   const {run} = app;
   const isServed = app.source === "server";
+  const hasLink = isServed || app.source === "site";
   const form = (ending) => () =>
     saveFrom(nameOf(run, ending), `api/run?${queryOf(app.request)}&form=${ending}`);
   const why = "needs the laboratory's server and one of its protocols";
@@ -77,10 +78,10 @@ export function exportMenu(app, x, y) {
         act: form("ndjson")},
       {label: "HTML that needs no server", isOff: !isServed, hint: isServed ? undefined : why,
         act: form("html")},
-      {label: "Copy the link", isOff: !isServed, act: () => {
+      {label: "Copy the link", isOff: !hasLink, act: () => {
         navigator.clipboard?.writeText(location.href);
       }},
     ],
-    note: isServed ? undefined : `NDJSON, HTML and a link: ${why}.`,
+    note: hasLink ? undefined : `NDJSON, HTML and a link: ${why}.`,
   });
 }

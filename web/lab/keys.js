@@ -11,6 +11,7 @@ export const KEYS_HELP = [
   [["End"], "End", "to the end", "toEnd"],
   [["+", "="], "+", "faster", "faster"],
   [["-"], "−", "slower", "slower"],
+  [["h"], "h", "show or fold heartbeats", "switchFolds"],
   [["t"], "t", "light or dark", "switchTheme"],
   [["l"], "l", "large letters", "switchLarge"],
   [["?"], "?", "this help", "help"],
@@ -34,7 +35,10 @@ function table(rows) {
 export function helpDialog() {
   openDialog("Help",
     el("p", {}, "Time runs down, each process is a line. What lies behind the cursor is faint. " +
-      "Time is not to scale: long silences are cut short (⋮)."),
+      "A run opens where it is decided; Home leads to its start. Time is not to scale: where " +
+      "nothing happens but heartbeats, it is left out (+137 ms)."),
+    el("p", {}, "The heads show the state at the cursor. A cell is an entry of a log, with its " +
+      "term on top: filled when committed, dashed until it is on disk, struck out when cut."),
     el("p", {}, "Click a message to drop, delay or duplicate it; the line of a process to " +
       "crash, restart or pause it; the space between lines for a partition. The run forks " +
       "there and goes on under the real code. The address bar holds the whole run: send it to " +

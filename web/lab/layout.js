@@ -2,9 +2,10 @@
 // that texts lie beside their line and never over another. Pure; lengths are pixels.
 //
 // Time is not to scale: it keeps its order, gets room for what is said in it, and a long time in
-// which nothing happens is cut short and marked as such.
+// which nothing happens is cut short and marked as such; so is one of nothing but routine.
 import {cutsOf, groupsOf, livesOf, lowerBound, proofsOf} from "./run.js";
 import {timeText} from "./words.js";
+import {foldsOf, foldText, withoutFolded} from "./folds.js";
 
 const GUTTER = 76;
 const TOP = 22;
@@ -13,7 +14,12 @@ const ROW = 15;
 const LANE_INDENT = 16;
 const GAP_MIN = 3;
 const GAP_MAX = 110;
+const BREAK = 40;  // the room of a time that is left out
+const CELL = 38;
+const STRIP_ROWS = 2;
 const MESSAGE_DROP = 80;  // a message of the usual delay goes down by so much
+const BUSY_MESSAGES = 40;  // a run with more is drawn closer
+const BUSY_DROP = 52;
 const TICK_STEPS_MS = [10_000, 5000, 1000, 500, 100, 50, 20, 10, 5, 2, 1];
 const TICKS_MAX = 2000;  // candidates of one step
 const LABELLED = new Set(["note", "output", "input", "crash", "restart", "pause", "resume"]);
@@ -87,10 +93,23 @@ function rowsOf(group, columns, options) {
   return rows;
 }
 
+// The last cells of a log that a step of the group has cut, as many as have room; or null.
+function stripOf(group, run, columns, unit) {
+  const cells = group.events.map((event) => run.logCuts.get(event.id)).find(Boolean);
+  if (!cells || columns.isDense) return null;
+  const room = Math.max(1, Math.floor(columns.labelWidth / (CELL * unit)));
+  return {cells: cells.slice(-room), cellWidth: CELL * unit, height: (STRIP_ROWS * ROW - 2) * unit};
+}
+
+function lineCount(group) {
+  return group.rows.reduce((sum, each) => sum + each.lines.length, 0);
+}
+
 // The vertical place of every time at which something begins or ends.
 class TimeScale {
-  constructor(run, groups, columns, unit) {
+  constructor(run, groups, folds, unit) {
     this.breaks = [];
+    this.folds = new Map(folds.map((fold) => [fold.from, fold]));
     const times = new Set([0, run.endTime]);
     for (const event of run.events) times.add(event.time);
     for (const message of run.messages) {
@@ -103,12 +122,13 @@ class TimeScale {
   }
 
   build(run, groups, unit) {
-    const perTime = MESSAGE_DROP * unit / usualDelay(run);
+    const drop = run.messages.length > BUSY_MESSAGES ? BUSY_DROP : MESSAGE_DROP;
+    const perTime = drop * unit / usualDelay(run);
     const free = run.processes.map(() => 0);  // below the last label of each line
     let next = 0;
     let y = TOP * unit;
     this.times.forEach((time, i) => {
-      if (i > 0) y = this.below(y, this.times[i - 1], time, perTime, unit);
+      if (i > 0) y = this.below(y, i, perTime, free, unit);
       const first = next;
       for (; next < groups.length && groups[next].time === time; ++next) {
         const {place, rows} = groups[next];
@@ -122,17 +142,22 @@ class TimeScale {
     this.bottom = Math.max(y, ...free) + BOTTOM * unit;
   }
 
-  below(y, from, to, perTime, unit) {
+  // The place of times[i], when the one before it stands at y.
+  below(y, i, perTime, free, unit) {
+    const [from, to] = [this.times[i - 1], this.times[i]];
     const wanted = (to - from) * perTime;
-    const gap = Math.min(Math.max(wanted, GAP_MIN * unit), GAP_MAX * unit);
-    if (wanted > 3 * GAP_MAX * unit) {
-      this.breaks.push({y: y + gap / 2, text: timeText(to - from), from, to});
+    const fold = this.folds.get(from);
+    if (!fold && wanted <= 2 * GAP_MAX * unit) {
+      return y + Math.min(Math.max(wanted, GAP_MIN * unit), GAP_MAX * unit);
     }
-    return y + gap;
+    const top = Math.max(y, ...free);
+    this.breaks.push({y: top + BREAK * unit / 2, text: "+" + timeText(to - from), from, to, fold});
+    free.fill(top + (BREAK - 8) * unit);
+    return top + BREAK * unit;
   }
 
   reserve(group, y, free, unit) {
-    const count = group.rows.reduce((sum, each) => sum + each.lines.length, 0);
+    const count = lineCount(group) + (group.strip ? STRIP_ROWS + 0.5 : 0);
     const height = (count > 0 ? count * ROW + 4 : 0) * unit;
     if (group.place >= 0) free[group.place] = Math.max(free[group.place], y + height);
   }
@@ -193,6 +218,22 @@ function placeGroups(groups, columns, scale, boxes, options) {
       boxes.add({x: row.x - 4, y: row.y - 7 * unit, width: Math.max(...row.widths) + 8,
                  height: row.lines.length * ROW * unit});
     }
+    const {strip} = group;
+    if (!strip) continue;
+    strip.x = group.x + 12 * unit;
+    strip.y = group.y + (lineCount(group) * ROW - 5) * unit;
+    boxes.add({...strip, width: strip.cells.length * strip.cellWidth});
+  }
+}
+
+// What a fold holds is said in its row, behind the first line.
+function placeFolds(breaks, columns, boxes, options) {
+  const unit = options.scale;
+  for (const each of breaks.filter((it) => it.fold)) {
+    const text = foldText(each.fold);
+    each.label = {x: columns.lanes[0] + 12 * unit, lines: [text], widths: [options.measure(text)]};
+    boxes.add({x: each.label.x - 4, y: each.y - 8 * unit, width: each.label.widths[0] + 8,
+               height: 16 * unit});
   }
 }
 
@@ -264,7 +305,9 @@ function ticksOf(scale, endTime, unit) {
     const y = scale.yOf(time);
     const i = lowerBound(ticks, y, (tick) => tick.y);
     const isNear = [ticks[i - 1], ticks[i]].some((it) => it && Math.abs(it.y - y) < distance);
-    if (!isNear && !isBroken(time, y)) ticks.splice(i, 0, {y, time, text: timeText(time)});
+    const isRounded = time >= 1_000_000 && time % 10_000 !== 0;  // it would read as its neighbour
+    if (isNear || isBroken(time, y) || isRounded) return;
+    ticks.splice(i, 0, {y, time, text: timeText(time)});
   };
   add(0);
   for (const step of TICK_STEPS_MS.map((ms) => ms * 1000)) {
@@ -289,8 +332,12 @@ function cutBetween(cut, run, columns) {
 }
 
 // options: {width, scale, measure(text, isBold, isSmall)}; scale 1 is the usual size of letters.
-export function layOut(run, options) {
+// With isOpen(fold), those folds are drawn in full.
+export function layOut(whole, options) {
   const unit = options.scale;
+  const allFolds = foldsOf(whole);
+  const folds = allFolds.filter((fold) => !options.isOpen?.(fold));
+  const run = withoutFolded(whole, folds);
   const columns = columnsOf(run, options);
   const groups = groupsOf(run);
   const proofs = proofsOf(run);
@@ -299,10 +346,12 @@ export function layOut(run, options) {
     group.rows = group.place < 0
       ? [{event: group.events[0], row: 0, lines: group.events.map((event) => event.text)}]
       : rowsOf(group, columns, options);
+    group.strip = stripOf(group, run, columns, unit);
   }
-  const scale = new TimeScale(run, groups, columns, unit);
+  const scale = new TimeScale(run, groups, folds, unit);
   const boxes = new Boxes();
   placeGroups(groups, columns, scale, boxes, options);
+  placeFolds(scale.breaks, columns, boxes, options);
   const messages = run.messages.map((message) => placeMessage(message, run, columns, scale));
   const said = new Set();
   for (const line of messages) line.label = placeLabel(line, columns, boxes, said, options);
@@ -312,6 +361,8 @@ export function layOut(run, options) {
     height: scale.bottom,
     gutter: GUTTER * unit,
     breaks: scale.breaks,
+    moments: run.moments,
+    hasFolds: allFolds.length > 0,
     ticks: ticksOf(scale, run.endTime, unit),
     lives: livesOf(run).map((it) => ({...it, y1: scale.yOf(it.from), y2: scale.yOf(it.to)})),
     cuts: cutsOf(run).map((it) => ({...it, y1: scale.yOf(it.from), y2: scale.yOf(it.to),

@@ -1,7 +1,7 @@
 // The address of a run: everything that fixes it, and where the cursor stands.
 //
 //   ?protocol=NAME&scenario=NAME&seed=N&set=k:v,k:v&do=drop+p1.a1.accept.1;crash+a2+at+50ms
-//   &t=MICROSECONDS   the cursor; the end of the run if absent
+//   &t=MICROSECONDS   the cursor, or `end`; where the run opens if absent (opening.js)
 //   &tour=N           the stop of the guided tour, from 1
 //
 // The part before t is also the query of /api/run. Pure functions.
@@ -55,11 +55,12 @@ function settings(text) {
   });
 }
 
-// {request, time, tour}; request is null when the address names no run. time: null is the end.
+// {request, time, tour}; request is null when the address names no run. time: null when it names
+// none, Infinity at the end.
 // The seed stays text, since it may be larger than the numbers of this language are exact.
 export function parseLink(text) {
   const found = pairs(text);
-  const time = wholeNumber(found, "t");
+  const time = found.get("t") === "end" ? Infinity : wholeNumber(found, "t");
   const tour = wholeNumber(found, "tour");
   if (!found.has("protocol")) {
     if ([...found.keys()].some((key) => key !== "tour")) {
@@ -95,10 +96,14 @@ export function queryOf(request) {
   return parts.join("&");
 }
 
+export function cursorWord(time) {
+  return time === Infinity ? "end" : String(Math.round(time));
+}
+
 export function linkOf(request, time, tour) {
   const parts = [];
   if (request) parts.push(queryOf(request));
-  if (request && time !== null) parts.push("t=" + Math.round(time));
+  if (request && time !== null) parts.push("t=" + cursorWord(time));
   if (tour !== null && tour !== undefined) parts.push("tour=" + tour);
   return "?" + parts.join("&");
 }

@@ -1,9 +1,11 @@
 // The page: loads what the address names, plays it, and asks for another run when it is changed.
 // The run is a value; the only state here is which run, where the cursor is, and what is open.
 import {byId, el, remember, remembered, show, button} from "./dom.js";
-import {linkOf, parseLink, queryOf, requestOf} from "./link.js";
+import {cursorWord, linkOf, parseLink, queryOf, requestOf} from "./link.js";
 import {timeText} from "./words.js";
 import {readRun, stepsAt} from "./run.js";
+import {openingOf} from "./opening.js";
+import {catalogueOfSite, fileOfRun} from "./site.js";
 import {momentIndex, Playback} from "./playback.js";
 import {drawPlot} from "./plots.js";
 import {markdown} from "./markdown.js";
@@ -26,7 +28,8 @@ async function getJson(path) {
   try {
     response = await fetch(path);
   } catch {
-    throw new ServerError("The server does not answer. Is `ostraka lab serve` still running?");
+    throw new ServerError("The server does not answer." +
+      (byId("site") ? "" : " Is `ostraka lab serve` still running?"));
   }
   const answer = await response.json().catch(() => {
     throw new ServerError(`The server's answer (${response.status}) cannot be read.`);
@@ -42,7 +45,8 @@ class Lab {
     this.declarations = new Map();
     this.request = null;
     this.run = null;
-    this.source = "none";  // or "server", "file", "embedded"
+    this.source = "none";  // or "server", "site", "file", "embedded"
+    this.site = null;  // what there is, when files stand in place of the program
     this.tour = null;
     this.speed = 1;
     this.turn = 0;
@@ -67,7 +71,7 @@ class Lab {
     }
     addEventListener("popstate", () => this.load());
     try {
-      this.catalogue = (await getJson("api/protocols")).protocols;
+      await this.loadCatalogue();
     } catch (error) {
       this.fail(error);
       return;
@@ -75,13 +79,24 @@ class Lab {
     await this.load();
   }
 
+  async loadCatalogue() {
+    if (!byId("site")) {
+      this.catalogue = (await getJson("api/protocols")).protocols.map((it) =>
+        ({...it, picture: "api/picture?name=" + it.name}));
+      return;
+    }
+    show(byId("choice"), false);
+    this.site = await getJson(byId("site").content);
+    this.catalogue = catalogueOfSite(this.site);
+    show(byId("tour-start"), stopsOf(this.catalogue).length > 0);
+  }
+
   beginEmbedded(element) {
     for (const id of ["choice", "tour-start", "open"]) show(byId(id), false);
     try {
       const raw = JSON.parse(element.textContent);
-      this.show(readRun(raw), raw, "embedded");
-      const time = parseLink(location.hash.replace("#", "?protocol=file&")).time;
-      if (time !== null) this.moveTo(time);
+      const {time} = parseLink(location.hash.replace("#", "?protocol=file&"));
+      this.show(readRun(raw), raw, "embedded", time);
     } catch (error) {
       this.fail(error);
     }
@@ -102,14 +117,12 @@ class Lab {
         return;
       }
       this.request = link.request;
-      const raw = await getJson("api/run?" + queryOf(link.request));
+      const raw = await getJson(this.site ? fileOfRun(this.site, link.request)
+        : "api/run?" + queryOf(link.request));
       if (turn !== this.turn) return;
       const run = readRun(raw);
       this.request = {...link.request, scenario: run.scenario};
-      this.show(run, raw, "server");
-      if (link.time === null) return;
-      this.playback.moveTo(link.time);
-      this.moved(true);
+      this.show(run, raw, this.site ? "site" : "server", link.time);
     } catch (error) {
       if (turn === this.turn) this.fail(error);
     }
@@ -123,7 +136,8 @@ class Lab {
 
   // The cursor as the address holds it.
   get linkTime() {
-    return this.playback.isAtEnd ? null : this.playback.time;
+    if (this.playback.time === this.opening) return null;
+    return this.playback.isAtEnd ? Infinity : this.playback.time;
   }
 
   keepAddress() {
@@ -131,7 +145,7 @@ class Lab {
     this.addressTimer = setTimeout(() => {
       if (this.source === "file" || !this.run) return;
       const link = this.source === "embedded"
-        ? (this.linkTime === null ? "#" : "#t=" + Math.round(this.linkTime))
+        ? (this.linkTime === null ? "#" : "#t=" + cursorWord(this.linkTime))
         : linkOf(this.request, this.linkTime, this.tour);
       try {
         history.replaceState(null, "", link);
@@ -141,7 +155,7 @@ class Lab {
     }, this.playback.isPlaying ? ADDRESS_EVERY_MS : 60);
   }
 
-  show(run, raw, source) {
+  show(run, raw, source, time = null) {
     const isFork = this.run && source === "server" && this.run.protocol === run.protocol &&
       this.run.scenario === run.scenario && this.source === source;
     const before = new Map(isFork ? this.run.properties.map((it) => [it.name, it.verdict]) : []);
@@ -151,22 +165,33 @@ class Lab {
     show(byId("transport"), true);
     show(byId("side"), true);
     this.stage.setRun(run, isFork);
-    this.playback = new Playback(this.layout, run.moments);
+    this.playback = new Playback(this.layout, this.layout.moments);
+    this.playback.moveTo(openingOf(run));
+    this.opening = this.playback.time;
+    this.playback.moveTo(time ?? this.opening);
     this.playback.speed = this.speed;
     this.playback.isStepwise = matchMedia("(prefers-reduced-motion: reduce)").matches;
-    byId("cursor").max = run.moments.length - 1;
+    this.fillTransport();
     this.fillChoice();
     this.fillPanels(before);
     const hasPicture = run.messages.length > 0 || run.plots.length === 0;
     this.setView(isFork && this.view ? this.view : hasPicture ? "diagram" : "plots");
-    this.moved(false);
+    // Who changes a run that they see whole stays where they are.
+    this.moved(!(isFork && time === Infinity));
     this.tell(before);
+  }
+
+  fillTransport() {
+    byId("cursor").max = this.layout.moments.length - 1;
+    show(byId("unfold"), this.layout.hasFolds);
+    byId("unfold").setAttribute("aria-pressed", String(this.stage.isUnfolded));
   }
 
   // Takes away what another page showed.
   reset() {
     const parts = ["page", "stage", "plots", "about", "transport", "side"];
     for (const id of parts) show(byId(id), false);
+    byId("page").replaceChildren();
     byId("run-title").replaceChildren();
     byId("views").replaceChildren();
     if (this.playback) this.playback.isPlaying = false;
@@ -178,8 +203,9 @@ class Lab {
       run.scenario_title ? " " + run.scenario_title : ""));
     document.title = `${run.title || run.protocol}: ${run.scenario} – Ostraka laboratory`;
     show(byId("embedded-title"), this.source !== "server");
-    byId("embedded-title").textContent = this.source === "embedded"
-      ? `A run in a file, seed ${run.seed}` : `From the file ${this.fileName}, seed ${run.seed}`;
+    const origins = {embedded: "A run in a file", site: "A recorded run",
+      file: `From the file ${this.fileName}`};
+    byId("embedded-title").textContent = `${origins[this.source]}, seed ${run.seed}`;
     showVerdicts(run, before, {showProof: (property) => this.showProof(property)});
     showAlgorithm(run);
     showChanges(run, this);
@@ -224,9 +250,10 @@ class Lab {
   }
 
   setView(view) {
+    const wasHidden = byId("stage").hidden;
     this.view = view;
     const {run} = this;
-    const hasPage = this.source === "server";
+    const hasPage = this.source === "server" || this.source === "site";
     const views = VIEWS.filter((it) => it === "diagram" ||
       (it === "plots" && run.plots.length > 0) || (it === "about" && hasPage));
     const names = {diagram: "Diagram", plots: `Plots (${run.plots.length})`, about: "About"};
@@ -239,11 +266,13 @@ class Lab {
     if (view === "plots") byId("plots").replaceChildren(...run.plots.map(drawPlot));
     if (view === "about") this.showAbout();
     if (view === "diagram") this.stage.resized();
+    if (view === "diagram" && wasHidden) this.moved(true);
   }
 
   async declaration(name) {
     if (!this.declarations.has(name)) {
-      this.declarations.set(name, await getJson("api/protocol?name=" + encodeURIComponent(name)));
+      this.declarations.set(name, await getJson(this.site ? `data/${name}.json`
+        : "api/protocol?name=" + encodeURIComponent(name)));
     }
     return this.declarations.get(name);
   }
@@ -267,7 +296,8 @@ class Lab {
     document.title = "Ostraka laboratory";
     this.fillChoice();
     this.fillTour();
-    showPage(catalogueContent(this.catalogue, () => this.goTour(1)));
+    const startTour = stopsOf(this.catalogue).length > 0 ? () => this.goTour(1) : null;
+    showPage(catalogueContent(this.catalogue, startTour, this.site !== null));
   }
 
   fail(error) {
@@ -292,6 +322,10 @@ class Lab {
   // Why this run cannot be forked, or an empty text.
   whyNoFork() {
     if (this.source === "server") return "";
+    if (this.site) {
+      return "This site replays runs and has no protocol inside. To change one, start " +
+        "`ostraka lab serve` and open it there.";
+    }
     const {protocol} = this.run;
     const isKnown = this.catalogue.some((it) => it.name === protocol);
     if (protocol === "sim" || (this.source === "file" && !isKnown)) {
@@ -305,7 +339,7 @@ class Lab {
 
   wayOut() {
     const isKnown = this.catalogue.some((it) => it.name === this.run.protocol);
-    return this.source === "file" && isKnown
+    return this.source === "file" && isKnown && !this.site
       ? [button("Run it here", () => this.go(requestOf(this.run), this.linkTime))] : [];
   }
 
@@ -358,7 +392,7 @@ class Lab {
       lightSteps(stepsAt(this.run, moment), false);
     }
     const slider = byId("cursor");
-    slider.value = momentIndex(this.run.moments, time);
+    slider.value = momentIndex(this.layout.moments, time);
     slider.setAttribute("aria-valuetext", timeText(moment));
     byId("now").textContent = `${timeText(time)} of ${timeText(this.run.endTime)}`;
     byId("play").textContent = this.playback.isPlaying ? "Pause" : "Play";
@@ -370,6 +404,8 @@ class Lab {
     if (!this.run) return;
     this.stage.build();
     this.playback.layout = this.layout;
+    this.playback.moments = this.layout.moments;
+    this.fillTransport();
     this.stage.reveal();
     this.moved(false);
   }
@@ -412,6 +448,13 @@ class Lab {
       if (playback.isPlaying) requestAnimationFrame(frame);
     };
     requestAnimationFrame(frame);
+  }
+
+  switchFolds() {
+    this.act(() => {
+      this.stage.unfold(!this.stage.isUnfolded);
+      this.relayout();
+    });
   }
 
   switchTheme() {

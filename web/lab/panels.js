@@ -3,6 +3,7 @@
 import {button, byId, el, show} from "./dom.js";
 import {eventsAt} from "./run.js";
 import {timeText} from "./words.js";
+import {logLine} from "./cells.js";
 
 const SIGNS = {held: "✓", violated: "✕", open: "?"};
 const MOMENT_ITEMS_MAX = 14;
@@ -134,8 +135,8 @@ export function showChanges(run, actions) {
 const STATUS = {up: "", down: "down", paused: "paused"};
 
 function stateLines(state) {
-  return [...state.lines].map(([key, text]) =>
-    el("div", {class: "state-line", title: `${key}: ${text}`}, el("span", {}, key), " ", text));
+  return [...logLine(state), ...[...state.lines].map(([key, text]) =>
+    el("div", {class: "state-line", title: `${key}: ${text}`}, el("span", {}, key), " ", text))];
 }
 
 // The heads of the lines with the state of each process below its name.
@@ -151,10 +152,11 @@ export function makeHeads(run, layout, rows) {
     el("div", {class: "head-name"}, el("strong", {}, process.name), " ",
       el("span", {class: "dim"}, process.role || ""), " ", el("span", {class: "head-status"})),
     el("div", {class: "head-state"}));
-  }));
+  }), el("div", {class: "heads-time", title: "The heads show the state at the cursor"}));
 }
 
-export function showStates(run, layout, states) {
+export function showStates(run, layout, states, time) {
+  byId("heads").querySelector(".heads-time").textContent = timeText(time);
   byId("heads").querySelectorAll(".head").forEach((head, place) => {
     head.dataset.status = states[place].status;
     head.querySelector(".head-status").textContent = STATUS[states[place].status];

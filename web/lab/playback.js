@@ -3,7 +3,7 @@
 import {lowerBound} from "./run.js";
 
 export const SPEEDS = [0.25, 0.5, 1, 2, 4, 8];
-const PIXELS_PER_SECOND = 70;
+const PIXELS_PER_SECOND = 90;
 // Without motion the cursor rests on each moment.
 const REST_MS = 700;
 

@@ -1,5 +1,6 @@
 // A run (docs/formats/lab-run.md): checked when it is read, and the questions that a page asks of
 // it. Pure; nothing here touches the document. Times are microseconds.
+import {isLog, logCutsOf, lostAfter} from "./logs.js";
 
 export class RunError extends Error {}
 
@@ -26,6 +27,7 @@ function checkedEvent(event, index, names) {
   need(typeof event.kind === "string", `${where} has no kind`);
   need(event.process === undefined || names.has(event.process),
     `${where} is of process '${event.process}', which the run does not have`);
+  need(event.log === undefined || isLog(event.log), `${where} has a log that cannot be read`);
   return {topic: "", text: "", step: 0, cause: 0, sent: [], state: {}, fields: {}, ...event};
 }
 
@@ -78,6 +80,7 @@ export function readRun(value) {
     remarks: list(value.remarks, "remarks"),
   };
   run.messageById = new Map(messages.map((message) => [message.id, message]));
+  run.logCuts = logCutsOf(run);
   run.moments = [...new Set([...events.map((event) => event.time), end])].sort((a, b) => a - b);
   return run;
 }
@@ -164,7 +167,8 @@ export class StateCursor {
 
   reset() {
     this.next = 0;
-    this.states = this.run.processes.map(() => ({status: "up", lines: new Map()}));
+    this.states = this.run.processes.map(() =>
+      ({status: "up", lines: new Map(), log: null, lost: []}));
     this.time = -1;
   }
 
@@ -187,6 +191,10 @@ export class StateCursor {
       state.status = "paused";
     } else if (event.kind === "restart" || event.kind === "resume") {
       state.status = "up";
+    }
+    if (event.log) {
+      state.lost = lostAfter(state, event.log, this.run.logCuts.get(event.id));
+      state.log = event.log;
     }
     for (const [key, text] of Object.entries(event.state)) {
       if (text === "") state.lines.delete(key);

@@ -8,6 +8,7 @@ import {messageMenu, messageText, partitionMenu, processMenu} from "./forks.js";
 import {closeMenu, isMenuOpen} from "./menu.js";
 
 const STATE_ROWS_MAX = 5;
+const LOG_ROWS = 1.8;  // the height of its cells, in lines of state
 
 function measurer(scale) {
   const context = document.createElement("canvas").getContext("2d");
@@ -50,16 +51,25 @@ export class Stage {
     const top = keepsPlace ? this.element.scrollTop : 0;
     this.run = run;
     this.states = new StateCursor(run);
-    this.rows = Math.min(STATE_ROWS_MAX, mostStateLines(run));
+    this.rows = Math.min(STATE_ROWS_MAX, mostStateLines(run)) +
+      (run.events.some((event) => event.log) ? LOG_ROWS : 0);
+    if (!keepsPlace) this.unfold(false);
     this.build();
     this.element.scrollTop = top;
     this.reveal();
   }
 
+  // All folds open or closed, from the next build on.
+  unfold(isUnfolded) {
+    this.isUnfolded = isUnfolded;
+    this.opened = new Set();
+  }
+
   build() {
     this.width = this.element.clientWidth;
     const layout = layOut(this.run, {
-      width: this.width, scale: this.scale, measure: measurer(this.scale)});
+      width: this.width, scale: this.scale, measure: measurer(this.scale),
+      isOpen: (fold) => this.isUnfolded || this.opened.has(fold.from)});
     this.diagram = new Diagram(this.run, layout);
     this.canvas.replaceChildren(this.diagram.root);
     makeHeads(this.run, layout, this.rows);
@@ -84,7 +94,7 @@ export class Stage {
     const {layout} = this;
     if (follow) this.scrollTo(layout.yOf(time));
     this.diagram.moveTo(time);
-    showStates(this.run, layout, this.states.seek(time));
+    showStates(this.run, layout, this.states.seek(time), time);
   }
 
   scrollTo(y) {
@@ -118,6 +128,12 @@ export class Stage {
     this.unpoint();
     if (isMenuOpen()) {
       closeMenu();
+      return;
+    }
+    const fold = event.target.closest("[data-fold]");
+    if (fold) {
+      this.opened.add(Number(fold.dataset.fold));
+      app.relayout();
       return;
     }
     if (target?.message) {

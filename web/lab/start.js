@@ -18,20 +18,43 @@ function scenarioLink(protocol, scenario) {
   KINDS[scenario.kind] && el("span", {class: "tag"}, KINDS[scenario.kind]));
 }
 
-function protocolCard(protocol) {
-  return el("article", {class: "card"}, el("h3", {}, protocol.title),
-    el("p", {}, protocol.summary),
-    el("ul", {class: "plain-list"},
-      protocol.scenarios.map((scenario) => scenarioLink(protocol, scenario))));
+function changedLink({request, text}) {
+  return el("li", {}, el("a", {href: linkOf(request, null, null)},
+    request.scenario.replaceAll("_", " ")), " ", el("span", {class: "dim"}, text));
 }
 
-export function catalogueContent(catalogue, startTour) {
+function tagsLegend() {
+  const line = (tag, text) => el("li", {}, el("span", {class: "tag"}, tag), " ", text);
+  return el("div", {class: "legend"},
+    el("p", {}, "Every run is judged by what its protocol promises, such as “no two decide " +
+      "differently”. Some are marked:"),
+    el("ul", {class: "plain-list"},
+      line("fails", "The run goes wrong on purpose: a promise is broken, or what should happen " +
+        "never does."),
+      line("holds", "The run meets such a danger with its remedy: the promise at stake is kept.")));
+}
+
+function protocolCard(protocol) {
+  return el("article", {class: "card"}, el("h3", {}, protocol.title),
+    el("img", {loading: "lazy", src: protocol.picture,
+      alt: `The first messages of a run of ${protocol.title}`}),
+    el("p", {}, protocol.summary),
+    el("ul", {class: "plain-list"},
+      protocol.scenarios.map((scenario) => scenarioLink(protocol, scenario)),
+      protocol.changed?.map(changedLink)));
+}
+
+// startTour: null when there is no tour. isFixed: the runs can be played, not changed.
+export function catalogueContent(catalogue, startTour, isFixed) {
   const families = [...new Set(catalogue.map((protocol) => protocol.family))];
   return [
     el("div", {class: "lead"},
-      el("p", {}, "Protocols of distributed systems as running code. Choose a run, play it, " +
-        "break it: drop a message, crash a process, cut the network, and see what still holds."),
-      button("Take the tour", startTour, {class: "main"})),
+      el("p", {}, "Protocols of distributed systems as running code. " + (isFixed
+        ? "Choose a run and play it, message by message."
+        : "Choose a run, play it, break it: drop a message, crash a process, cut the network, " +
+          "and see what still holds.")),
+      startTour && button("Take the tour", startTour, {class: "main"})),
+    tagsLegend(),
     ...families.map((family) => el("section", {}, el("h2", {}, family),
       el("div", {class: "cards"},
         catalogue.filter((it) => it.family === family).map(protocolCard)))),

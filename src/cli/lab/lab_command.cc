@@ -8,6 +8,7 @@
 #include "lab/protocols/all.h"
 #include "lab/web/api.h"
 #include "lab/web/site.h"
+#include "lab/web/static_site.h"
 #include "net/network.h"
 #include "net/reactor.h"
 #include "sim/shard_lesson.h"
@@ -108,9 +109,19 @@ struct RunArguments {
   std::vector<std::string> set;
   std::vector<std::string> interventions;
   std::string out;
+  bool is_animated = false;
 };
 
+int write_run(const lab::Record& record, const RunArguments& arguments) {
+  return arguments.is_animated ? write_text(lab::to_animation(record), arguments.out, "--out")
+                               : write_record(record, arguments.out, "--out");
+}
+
 int run_one(const RunArguments& arguments) {
+  if (arguments.is_animated && !arguments.out.ends_with(".svg")) {
+    complain("--animated: needs --out FILE.svg");
+    return kExitUsage;
+  }
   lab::RunRequest request{.protocol = arguments.protocol,
                           .scenario = arguments.scenario,
                           .seed = arguments.seed,
@@ -132,10 +143,32 @@ int run_one(const RunArguments& arguments) {
   if (arguments.out.empty()) {
     fmt::print("{}\nas a picture: 'ostraka lab serve', then http://{}/?{}\n",
                lab::to_listing(*record), kDefaultAddress, lab::query_of(*record));
-  } else if (const int code = write_record(*record, arguments.out, "--out"); code != kExitOk) {
+  } else if (const int code = write_run(*record, arguments); code != kExitOk) {
     return code;
   }
   return is_good(*record) ? kExitOk : kExitFailed;
+}
+
+int export_site(const std::string& folder, const std::vector<std::string>& choices) {
+  if (folder.empty()) {
+    complain("--site: must name a folder");
+    return kExitUsage;
+  }
+  const auto runs = lab::chosen_runs(catalogue(), choices);
+  if (!runs.has_value()) {
+    complain("lab: " + runs.error().context);
+    return kExitUsage;
+  }
+  const auto files = lab::site_of(catalogue(), *runs);
+  if (!files.has_value()) {
+    complain("lab: " + files.error().context);
+    return kExitUsage;
+  }
+  if (const int code = write_site(*files, folder, "--site"); code != kExitOk) {
+    return code;
+  }
+  fmt::print("the site is in {}: copy it to any web server, under any path\n", folder);
+  return kExitOk;
 }
 
 int serve(const std::string& address) {
@@ -168,7 +201,8 @@ class LabCommand final : public Command {
         "  ostraka lab list\n"
         "  ostraka lab run basic_paxos --scenario duel\n"
         "  ostraka lab run basic_paxos --do 'drop p1.a2.accept.1' --do 'crash a1 at 25ms'\n"
-        "  ostraka lab serve");
+        "  ostraka lab serve\n"
+        "  ostraka lab export --site public raft basic_paxos/duel");
     list_ = app->add_subcommand("list", "The protocols and their scenarios");
     list_->footer("Example: ostraka lab list");
     show_ = app->add_subcommand("show", "The page, parameters, properties, scenarios of one");
@@ -179,6 +213,7 @@ class LabCommand final : public Command {
     serve_->add_option("--http", address_, "HOST:PORT to listen on; no password guards it")
         ->capture_default_str();
     serve_->footer("Example: ostraka lab serve --http 127.0.0.1:8380");
+    declare_export(*app);
     return app;
   }
 
@@ -189,6 +224,9 @@ class LabCommand final : public Command {
     }
     if (serve_->parsed()) {
       return serve(address_);
+    }
+    if (export_->parsed()) {
+      return export_site(folder_, choices_);
     }
     if (!show_->parsed()) {
       return run_one(run_);
@@ -217,6 +255,8 @@ class LabCommand final : public Command {
     run->add_option("--out", run_.out,
                     "Write the run to a file instead of the terminal: .html (opens in a browser), "
                     ".json, .ndjson (ShiViz), .svg, .txt");
+    run->add_flag("--animated", run_.is_animated,
+                  "With --out FILE.svg: a small picture that plays by itself");
     run->footer(
         "Interventions, times since the start:\n"
         "  drop MESSAGE | delay MESSAGE 50ms | duplicate MESSAGE [50ms]\n"
@@ -229,11 +269,31 @@ class LabCommand final : public Command {
         "values.");
   }
 
+  void declare_export(CLI::App& app) {
+    export_ = app.add_subcommand("export", "Write the viewer and chosen runs for any web server");
+    export_->add_option("--site", folder_, "The folder to write into; made if it is not there")
+        ->required();
+    export_->add_option("runs", choices_,
+                        "Each PROTOCOL (all its scenarios), PROTOCOL/SCENARIO, or a link from the "
+                        "viewer's address bar; everything if absent");
+    export_->footer(
+        "The site replays its runs and cannot change them. A link to one is the site's address "
+        "and\n"
+        "what stands behind '?' in the viewer.\n"
+        "Example: ostraka lab export --site public raft basic_paxos/duel \\\n"
+        "           '?protocol=zab&seed=7&do=crash+n1+at+300ms'\n"
+        "Exit codes: 0 written, 1 the folder cannot be written or has index.html, static or data\n"
+        "already, 2 wrong names or values.");
+  }
+
   RunArguments run_;
+  std::string folder_;
+  std::vector<std::string> choices_;
   std::string address_ = kDefaultAddress;
   CLI::App* list_ = nullptr;
   CLI::App* show_ = nullptr;
   CLI::App* serve_ = nullptr;
+  CLI::App* export_ = nullptr;
 };
 
 }  // namespace

@@ -20,6 +20,10 @@ namespace ostraka::lab {
 [[nodiscard]] std::string to_shiviz(const Record& record);
 // A space-time diagram, complete in itself.
 [[nodiscard]] std::string to_svg(const Record& record);
+// A small SVG in which the run plays, again and again, without a script: for a page or a slide.
+[[nodiscard]] std::string to_animation(const Record& record);
+// The first messages as a small SVG without words: what the protocol looks like.
+[[nodiscard]] std::string to_thumbnail(const Record& record);
 // Space-time listing and verdicts.
 [[nodiscard]] std::string to_listing(const Record& record);
 

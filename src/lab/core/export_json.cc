@@ -51,6 +51,21 @@ Json json_of(std::span<const EventId> ids) {
   return list;
 }
 
+Json json_of(const LogView& log) {
+  Json cells = Json::array();
+  for (const LogView::Cell& cell : log.cells) {
+    cells.push_back(Json::array({cell.term, cell.value}));
+  }
+  Json object{{"first", log.first},
+              {"cells", std::move(cells)},
+              {"durable", log.durable},
+              {"committed", log.committed}};
+  if (log.cut_from != 0) {
+    object["cut_from"] = log.cut_from;
+  }
+  return object;
+}
+
 void put_text(Json& object, const char* key, const std::string& text) {
   if (!text.empty()) {
     object[key] = text;
@@ -81,6 +96,9 @@ Json json_of(const Record& record, const RecordEvent& event) {
   if (!event.state.empty()) {
     object["state"] = json_of(event.state);
   }
+  if (event.log.has_value()) {
+    object["log"] = json_of(*event.log);
+  }
   return object;
 }
 
@@ -94,6 +112,9 @@ Json json_of(const Record& record, const RecordMessage& message) {
     object["step"] = message.step;
   }
   object["text"] = fmt::format("{}({})", message.kind, message.fields.render());
+  if (message.is_routine) {
+    object["routine"] = true;
+  }
   object["sent"] = us(message.sent);
   object["send_event"] = message.send_event.value();
   object["ends"] = us(message.ends);

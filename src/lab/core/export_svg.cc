@@ -1,6 +1,7 @@
 // Time runs to the right, a process is a line. Everything is in the file: no script, no font, no
 // style from elsewhere.
 #include "lab/core/export.h"
+#include "lab/core/internal/markup.h"
 
 #include <fmt/format.h>
 
@@ -30,29 +31,6 @@ constexpr std::string_view kStyle =
     ".event{fill:#57606a}.note{fill:#fff;stroke:#8250df;stroke-width:2}"
     ".output{fill:#1a7f37;stroke:#fff}.proof{fill:none;stroke:#cf222e;stroke-width:3}"
     ".cut{fill:#cf222e;opacity:.08}";
-
-std::string escape(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    switch (c) {
-      case '<':
-        out += "&lt;";
-        break;
-      case '>':
-        out += "&gt;";
-        break;
-      case '&':
-        out += "&amp;";
-        break;
-      case '"':
-        out += "&quot;";
-        break;
-      default:
-        out += static_cast<unsigned char>(c) < 0x20 ? ' ' : c;
-    }
-  }
-  return out;
-}
 
 class Drawing {
  public:

@@ -44,6 +44,23 @@ using Storage = std::map<std::string, Value, std::less<>>;
 struct Message {
   std::string kind;  // [a-z][a-z0-9_]*
   Fields fields;
+  Fields hidden = {};       // for the receiver alone: of no use to a reader, so no export has them
+  bool is_routine = false;  // a heartbeat or its answer: pictures may leave it out
+};
+
+// A replicated log as one process has it, or the last part of it. Entries count from 1.
+struct LogView {
+  struct Cell {
+    std::string term;   // or ballot, or epoch; empty: the place is a gap
+    std::string value;  // empty: none, or not known
+    friend bool operator==(const Cell&, const Cell&) = default;
+  };
+  std::uint64_t first = 1;  // the number of cells[0]
+  std::vector<Cell> cells = {};
+  std::uint64_t durable = 0;
+  std::uint64_t committed = 0;
+  std::uint64_t cut_from = 0;  // this step threw away what stood from here on; 0: nothing
+  friend bool operator==(const LogView&, const LogView&) = default;
 };
 
 // -- events
@@ -109,7 +126,7 @@ struct Show {
 
 struct Effect {
   int step = 0;  // of the algorithm on the protocol's page; 0 = none of them
-  std::variant<Send, Arm, Disarm, Write, Note, Output, Show> body;
+  std::variant<Send, Arm, Disarm, Write, Note, Output, Show, LogView> body;
 };
 
 class Effects {
@@ -119,6 +136,7 @@ class Effects {
   void send(ProcessId to, std::string kind, Fields fields = {}) {
     add(Send{.to = to, .message = {std::move(kind), std::move(fields)}});
   }
+  void send(ProcessId to, Message message) { add(Send{.to = to, .message = std::move(message)}); }
   void send_after_durable(ProcessId to, std::string kind, Fields fields = {}) {
     add(Send{.to = to, .message = {std::move(kind), std::move(fields)}, .after_durable = true});
   }
@@ -136,6 +154,7 @@ class Effects {
   void show(std::string key, T number) {
     show(std::move(key), std::to_string(number));
   }
+  void show_log(LogView log) { add(std::move(log)); }
 
   // The token that Durable will carry for writes of this step.
   [[nodiscard]] WriteToken token() const { return token_; }

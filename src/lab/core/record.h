@@ -11,6 +11,7 @@
 #include "lab/core/value.h"
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,6 +50,7 @@ struct RecordEvent {
   std::string message = {};  // receive: the identity
   std::vector<std::string> sent = {};                           // identities of what its step sent
   std::vector<std::pair<std::string, std::string>> state = {};  // lines that changed; "" = gone
+  std::optional<LogView> log = {};                              // when it changed here
 };
 
 enum class Fate : std::uint8_t {
@@ -63,6 +65,8 @@ struct RecordMessage {
   ProcessId to = {};
   std::string kind = {};
   Fields fields = {};
+  Fields hidden = {};  // these two as in Message
+  bool is_routine = false;
   int step = 0;
   base::Instant sent = {};
   base::Instant ends = {};  // arrival, the place of its loss, or when it would have arrived

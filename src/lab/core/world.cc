@@ -14,6 +14,8 @@
 namespace ostraka::lab {
 namespace {
 
+constexpr std::size_t kCellBytes = 64;  // besides its texts
+
 class World {
  public:
   World(const Parameters& parameters, WorldOptions options, Record& record)
@@ -53,6 +55,7 @@ class World {
   void apply(ProcessId process, std::size_t at, int step, const Note& note);
   void apply(ProcessId process, std::size_t at, int step, const Output& output);
   void apply(ProcessId process, std::size_t at, int step, const Show& show);
+  void apply(ProcessId process, std::size_t at, int step, const LogView& log);
   void stop_timer(Host& host, const std::string& timer);
   void store_writes(ProcessId process);
   void send(ProcessId from, std::size_t at, int step, const Send& send);
@@ -222,7 +225,7 @@ void World::on(const Arrival& it) {
   if (is_waiting(message.to, it)) {
     return;
   }
-  const Message content{message.kind, message.fields};
+  const Message content{message.kind, message.fields, message.hidden, message.is_routine};
   RecordEvent& event =
       add_event(message.to, EventKind::receive,
                 fmt::format("{} from {}", text_of(content), record_.name_of(message.from)));
@@ -493,6 +496,19 @@ void World::apply(ProcessId process, std::size_t at, int, const Show& show) {
   bytes_ += show.key.size() + show.text.size();
 }
 
+void World::apply(ProcessId process, std::size_t at, int, const LogView& log) {
+  std::optional<LogView>& shown = host(process).shown_log;
+  if (shown == log) {
+    return;
+  }
+  shown = log;
+  shown->cut_from = 0;  // of this step alone: its absence in the next one is no change
+  record_.events[at].log = log;
+  for (const LogView::Cell& cell : log.cells) {
+    bytes_ += kCellBytes + cell.term.size() + cell.value.size();
+  }
+}
+
 void World::send(ProcessId from, std::size_t at, int step, const Send& it) {
   RecordMessage message;
   message.id = network_.next_id(record_.name_of(from), record_.name_of(it.to), it.message.kind);
@@ -500,6 +516,8 @@ void World::send(ProcessId from, std::size_t at, int step, const Send& it) {
   message.to = it.to;
   message.kind = it.message.kind;
   message.fields = it.message.fields;
+  message.hidden = it.message.hidden;
+  message.is_routine = it.message.is_routine;
   message.step = step;
   message.sent = now_;
   message.send_event = record_.events[at].id;
@@ -519,7 +537,7 @@ void World::put_on_link(RecordMessage message) {
   } else {
     plan(fate.arrives, Arrival{record_.messages.size()});
   }
-  bytes_ += 128 + message.fields.render().size();
+  bytes_ += 128 + message.fields.render().size() + message.hidden.render().size();
   record_.events.at(message.send_event.value() - 1).sent.push_back(message.id);
   record_.messages.push_back(message);
   if (fate.copy_after.has_value()) {

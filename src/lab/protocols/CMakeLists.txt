@@ -169,6 +169,7 @@ ostraka_module(
     basic_paxos_test.cc
     byzantine_generals_test.cc
     checker_test.cc
+    engine_labels_test.cc
     engine_test.cc
     every_protocol_test.cc
     fast_paxos_test.cc

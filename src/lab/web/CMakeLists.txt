@@ -4,12 +4,18 @@ set(files
     index.html
     lab.css
     diagram.css
+    types.js
     dom.js
     link.js
     words.js
+    logs.js
     run.js
+    folds.js
+    opening.js
+    site.js
     playback.js
     layout.js
+    cells.js
     diagram.js
     plots.js
     markdown.js
@@ -54,14 +60,17 @@ ostraka_module(
     api.cc
     assets.cc
     site.cc
+    static_site.cc
   HEADERS
     api.h
     assets.h
     site.h
+    static_site.h
   DEPS base gateway/http lab/core
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     api_test.cc
     site_test.cc
+    static_site_test.cc
   TEST_DEPS net lab/protocols port)
 target_sources(ostraka_lab_web PRIVATE ${generated})

@@ -57,14 +57,25 @@ base::Result<Response> answer_run(const Catalogue& catalogue, std::string_view t
   return response;
 }
 
-base::Result<Response> answer_protocol(const Catalogue& catalogue, std::string_view text) {
+base::Result<Entry> entry_named(const Catalogue& catalogue, std::string_view text) {
   OSTRAKA_ASSIGN(const Query query, parse_query(text));
   const auto name = query.find("name");
   if (name == query.end() || query.size() != 1) {
     return base::fail(base::ErrorCode::invalid_argument, "the query must be name=PROTOCOL");
   }
-  OSTRAKA_ASSIGN(const Entry entry, catalogue.find(name->second));
+  return catalogue.find(name->second);
+}
+
+base::Result<Response> answer_protocol(const Catalogue& catalogue, std::string_view text) {
+  OSTRAKA_ASSIGN(const Entry entry, entry_named(catalogue, text));
   return page("application/json", declaration_json(entry) + "\n");
+}
+
+base::Result<Response> answer_picture(const Catalogue& catalogue, std::string_view text) {
+  OSTRAKA_ASSIGN(const Entry entry, entry_named(catalogue, text));
+  OSTRAKA_ASSIGN(const Record record,
+                 catalogue.run({.protocol = std::string(entry.declaration->name)}));
+  return page("image/svg+xml", to_thumbnail(record));
 }
 
 void answer(Responder& responder, const base::Result<Response>& result) {
@@ -90,6 +101,9 @@ void add_site(gateway::http::Server& server, const Catalogue& catalogue) {
   });
   server.route("GET", "/api/protocol", [&catalogue](const Request& request, Responder responder) {
     answer(responder, answer_protocol(catalogue, request.query));
+  });
+  server.route("GET", "/api/picture", [&catalogue](const Request& request, Responder responder) {
+    answer(responder, answer_picture(catalogue, request.query));
   });
   server.route("GET", "/api/run", [&catalogue](const Request& request, Responder responder) {
     answer(responder, answer_run(catalogue, request.query));

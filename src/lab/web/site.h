@@ -4,6 +4,7 @@
 //   GET /static/FILE            its other files
 //   GET /api/protocols          {"protocols": [...]}
 //   GET /api/protocol?name=N    everything declared of one, with its page
+//   GET /api/picture?name=N     its first scenario as a small SVG
 //   GET /api/run?QUERY          a run (api.h); form=html|json|ndjson|svg|txt, json if absent
 //
 // What is wrong with a query is answered with 400 and {"error": "invalid_argument", "text": …}.

@@ -78,6 +78,7 @@ TEST_F(LabSite, TellsProtocolsAndRuns) {
   const auto paxos = get_json("/api/protocol?name=basic_paxos");
   EXPECT_EQ(paxos["steps"].size(), 6U);
   EXPECT_THAT(paxos["page"].get<std::string>(), HasSubstr("# Basic Paxos"));
+  EXPECT_THAT(get("/api/picture?name=basic_paxos"), HasSubstr("image/svg+xml"));
   const auto run = get_json("/api/run?protocol=basic_paxos&scenario=forgetful_acceptor&seed=3");
   EXPECT_EQ(run["properties"][0]["verdict"], "violated");
   EXPECT_EQ(run["seed"], 3);

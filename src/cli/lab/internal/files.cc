@@ -8,6 +8,8 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
+#include <system_error>
 
 namespace ostraka::cli {
 
@@ -19,14 +21,45 @@ int write_record(const lab::Record& record, const std::string& path, std::string
     complain(fmt::format("{} {}: {}", option, path, rendered.error().context));
     return kExitUsage;
   }
+  return write_text(rendered->text, path, option);
+}
+
+int write_text(std::string_view text, const std::string& path, std::string_view option) {
   std::FILE* file = std::fopen(path.c_str(), "wb");
   const bool is_written =
-      file != nullptr &&
-      std::fwrite(rendered->text.data(), 1, rendered->text.size(), file) == rendered->text.size();
+      file != nullptr && std::fwrite(text.data(), 1, text.size(), file) == text.size();
   const bool is_closed = file != nullptr && std::fclose(file) == 0;
   if (!is_written || !is_closed) {
     complain(fmt::format("{} {}: {}", option, path, std::strerror(errno)));
     return kExitFailed;
+  }
+  return kExitOk;
+}
+
+int write_site(std::span<const lab::SiteFile> files, const std::string& folder,
+               std::string_view option) {
+  const std::filesystem::path root(folder);
+  std::error_code error;
+  for (const lab::SiteFile& file : files) {
+    const std::string top = file.path.substr(0, file.path.find('/'));
+    if (std::filesystem::exists(std::filesystem::symlink_status(root / top, error))) {
+      complain(
+          fmt::format("{} {}: it has '{}' already, and nothing is written over; name another "
+                      "folder, or remove index.html, static and data from this one",
+                      option, folder, top));
+      return kExitFailed;
+    }
+  }
+  for (const lab::SiteFile& file : files) {
+    const std::filesystem::path path = root / file.path;
+    std::filesystem::create_directories(path.parent_path(), error);
+    if (error) {
+      complain(fmt::format("{} {}: {}", option, folder, error.message()));
+      return kExitFailed;
+    }
+    if (const int code = write_text(file.text, path.string(), option); code != kExitOk) {
+      return code;
+    }
   }
   return kExitOk;
 }

@@ -42,6 +42,7 @@ void Host::forget() {
   held.clear();
   timers.clear();
   shown.clear();
+  shown_log.reset();
 }
 
 }  // namespace ostraka::lab

@@ -11,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -71,6 +72,7 @@ struct Host {
   std::deque<HeldSend> held;
   std::map<std::string, AgendaKey> timers;  // where each one that is armed stands
   std::map<std::string, std::string> shown;
+  std::optional<LogView> shown_log;
 
   [[nodiscard]] bool is_up() const { return process != nullptr; }
   // Its clock at true time `now`.

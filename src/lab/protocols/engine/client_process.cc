@@ -23,7 +23,7 @@ void ClientProcess::on_message(const Message& message, base::Instant now, Effect
     return;  // an answer that came twice
   }
   if (message.kind == "redirect") {
-    if (const std::int64_t leader = message.fields.integer("leader"); leader != 0) {
+    if (const std::int64_t leader = message.hidden.integer("leader"); leader != 0) {
       node_ = static_cast<std::uint32_t>(leader);
       ask(now, effects);
     }
@@ -40,6 +40,7 @@ void ClientProcess::on_message(const Message& message, base::Instant now, Effect
   wanted_.pop_front();
   ++number_;
   effects.disarm("again");
+  effects.show("wants", "");
   if (!wanted_.empty()) {
     begin(now, effects);
   }

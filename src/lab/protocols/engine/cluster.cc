@@ -43,8 +43,9 @@ void check_order(const Record& record, Judge& judge) {
       judge.violated(
           "same_order", {at->second->id, event->id},
           fmt::format("entry {} is {} at {} and {} at {}", at->first,
-                      at->second->fields["entry"].render(), record.name_of(at->second->process),
-                      event->fields["entry"].render(), record.name_of(event->process)));
+                      words_of(at->second->fields.text("entry")),
+                      record.name_of(at->second->process), words_of(event->fields.text("entry")),
+                      record.name_of(event->process)));
     }
   }
 }
@@ -234,6 +235,9 @@ Operation campaign(std::int64_t ms, std::string node) {
 }
 
 Operation change(std::int64_t ms, std::string node, List voters, bool is_joint) {
+  for (Value& each : voters) {
+    each = name_of_node(static_cast<std::uint64_t>(each.integer()));
+  }
   return {.at = base::Instant() + base::Duration::milliseconds(ms),
           .process = std::move(node),
           .kind = "change",

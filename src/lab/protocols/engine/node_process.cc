@@ -24,6 +24,23 @@ std::string payload_of(ProcessId client, const Fields& fields) {
   return fmt::format("{}#{}:{}", client.value(), fields.integer("number"), fields.text("value"));
 }
 
+Message redirect_to(model::NodeId leader, std::int64_t number) {
+  return {.kind = "redirect",
+          .fields = {{"number", number},
+                     {"leader", leader.is_none() ? "unknown" : name_of_node(leader.value())}},
+          .hidden = {{"leader", leader.value()}}};
+}
+
+std::string note_of(const Spec& spec, const Told& told, const protocol::TraceRecord& record) {
+  std::string text = fmt::format(fmt::runtime(told.text), fmt::arg("a", record.a),
+                                 fmt::arg("b", record.b), fmt::arg("c", record.c),
+                                 fmt::arg("term", name_of_term(spec, model::Term{record.b})));
+  if (record.c > 0 && record.c <= told.reasons.size()) {
+    text += fmt::format(": {}", told.reasons[record.c - 1]);
+  }
+  return text;
+}
+
 }  // namespace
 
 std::string key_of(model::LogIndex index) { return fmt::format("entry_{:06}", index.value()); }
@@ -150,7 +167,8 @@ void NodeProcess::on(const Durable& durable, base::Instant now, Effects& out) {
 void NodeProcess::on_change(const Fields& fields, base::Instant now, Effects& out) {
   auto target = std::make_shared<model::Configuration>();
   for (const Value& each : fields.list("voters")) {
-    target->voters.push_back(member(static_cast<std::uint32_t>(each.integer())));
+    const std::string number = each.text().substr(1);  // of "n3"
+    target->voters.push_back(member(static_cast<std::uint32_t>(std::stoul(number))));
   }
   const protocol::RequestId id{++last_request_};
   changes_.insert(id);
@@ -180,8 +198,7 @@ void NodeProcess::on_request(ProcessId client, const Fields& fields, base::Insta
                              Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
   if (status.role != protocol::Role::leader) {
-    out.send(client, "redirect",
-             {{"number", fields.integer("number")}, {"leader", status.leader.value()}});
+    out.send(client, redirect_to(status.leader, fields.integer("number")));
     return;
   }
   proposing_ = payload_of(client, fields);
@@ -202,7 +219,7 @@ void NodeProcess::on_read(ProcessId client, const Fields& fields, base::Instant 
   const protocol::ProtocolStatus status = engine_->status();
   const std::int64_t number = fields.integer("number");
   if (status.role != protocol::Role::leader) {
-    out.send(client, "redirect", {{"number", number}, {"leader", status.leader.value()}});
+    out.send(client, redirect_to(status.leader, number));
     return;
   }
   // Unlike those of any other node: the watchers tell reads by it.
@@ -298,6 +315,7 @@ void NodeProcess::take_append(Effects& out) {
     payloads.push_back(payload_for(entry));
   }
   if (append.truncate_from) {
+    cut_from_ = *append.truncate_from;
     for (auto it = log_.lower_bound(*append.truncate_from); it != log_.end(); it = log_.erase(it)) {
       out.erase(key_of(it->first));
       payloads_.erase({it->first, it->second.term});
@@ -354,8 +372,7 @@ void NodeProcess::send(const protocol::Message& message, const Payloads& payload
   });
   if (is_whole) {
     out.at(options_.spec->messages.at(message.kind).step);
-    Message told = to_lab(*options_.spec, message, payloads);
-    out.send(ProcessId{message.to.value()}, std::move(told.kind), std::move(told.fields));
+    out.send(ProcessId{message.to.value()}, to_lab(*options_.spec, message, payloads));
   }
 }
 
@@ -373,8 +390,10 @@ void NodeProcess::take_rest(Effects& out) {
     const auto at =
         std::ranges::find(spec.traces, record.kind, [](const auto& each) { return each.first; });
     if (at != spec.traces.end()) {
-      out.at(at->second.step);
-      out.note(std::string(at->second.name), engine_->describe(record));
+      const Told& told = at->second;
+      out.at(told.step);
+      out.note(std::string(told.topic),
+               told.text.empty() ? engine_->describe(record) : note_of(spec, told, record));
     }
   }
   if (effects_.role_change) {
@@ -414,7 +433,7 @@ void NodeProcess::apply_one(model::LogIndex index, Effects& out) {
   if (voters != nullptr) {
     configuration_ = voters;
     out.output("applied", {{"index", index.value()}, {"term", term.value()}, {"entry", text}},
-               fmt::format("applies {} (entry {})", text, index.value()));
+               fmt::format("applies {} (entry {})", words_of(text), index.value()));
   } else if (payload != payloads_.end()) {
     const std::size_t colon = text.find(':');
     const std::string value = text.substr(colon + 1);
@@ -446,14 +465,23 @@ void NodeProcess::watch(base::Instant now, Effects& out) {
   }
 }
 
-void NodeProcess::show(Effects& out) const {
+void NodeProcess::show(Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
   out.show("role", std::string(kRoles.at(static_cast<std::size_t>(status.role))));
   out.show(std::string(options_.spec->term_name), name_of_term(*options_.spec, status.term));
-  out.show("log",
-           fmt::format("{}, durable {}", status.last_index.value(), status.durable_index.value()));
-  out.show("committed", status.commit.value());
   out.show("state", Value(state_).render());
+  LogView log{.first = compacted_.value() + 1,
+              .cells = {},
+              .durable = status.durable_index.value(),
+              .committed = status.commit.value(),
+              .cut_from = std::exchange(cut_from_, {}).value()};
+  for (auto it = log_.upper_bound(compacted_); it != log_.end(); ++it) {
+    const auto payload = payloads_.find({it->first, it->second.term});
+    log.cells.resize(it->first.value() - log.first);  // gaps
+    log.cells.push_back({.term = name_of_term(*options_.spec, it->second.term),
+                         .value = payload == payloads_.end() ? "" : words_of(payload->second)});
+  }
+  out.show_log(std::move(log));
 }
 
 }  // namespace ostraka::lab::engine

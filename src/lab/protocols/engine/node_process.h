@@ -100,7 +100,7 @@ class NodeProcess final : public Process {
   void adopt(const Fields& fields);
   [[nodiscard]] Fields snapshot() const;
   void watch(base::Instant now, Effects& out);
-  void show(Effects& out) const;
+  void show(Effects& out);
 
   ProcessId self_;
   model::NodeId node_;
@@ -111,6 +111,7 @@ class NodeProcess final : public Process {
   Payloads incoming_;      // of the message being stepped
   std::string proposing_;  // of the request being stepped
   std::map<model::LogIndex, protocol::EntryMeta> log_;
+  model::LogIndex cut_from_;  // by the step under way
   std::deque<PendingWrite> writes_;
   protocol::AppendToken durable_;
   std::deque<std::pair<protocol::AppendToken, protocol::Message>> waiting_;

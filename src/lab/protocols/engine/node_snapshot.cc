@@ -129,7 +129,10 @@ void NodeProcess::take_snapshots(base::Instant now, Effects& out) {
     for (const auto& [name, value] : snapshot()) {
       fields.set(name, value);
     }
-    out.send(ProcessId{wanted.to.value()}, "snapshot", std::move(fields));
+    out.send(ProcessId{wanted.to.value()},
+             Message{.kind = "snapshot",
+                     .fields = {{"index", applied_.value()}, {"state", state_}},
+                     .hidden = std::move(fields)});
     sending_[wanted.to] = applied_;
     out.arm(kSnapshotTimer, now + kPatience);
   }
@@ -151,13 +154,12 @@ void NodeProcess::take_snapshots(base::Instant now, Effects& out) {
 
 void NodeProcess::on_snapshot(ProcessId from, const Message& message, base::Instant now,
                               Effects& out) {
-  const Fields& fields = message.fields;
   const model::NodeId peer{from.value()};
   if (message.kind == "snapshot_done") {
     if (const auto sent = sending_.extract(peer); !sent.empty()) {
       drive(
           protocol::SnapshotSent{
-              .to = peer, .index = sent.mapped(), .ok = fields.integer("ok") != 0},
+              .to = peer, .index = sent.mapped(), .ok = message.fields.integer("ok") != 0},
           now, out);
     }
     return;
@@ -165,6 +167,7 @@ void NodeProcess::on_snapshot(ProcessId from, const Message& message, base::Inst
   if (installing_) {
     return;  // one at a time; the sender asks again
   }
+  const Fields& fields = message.hidden;
   staged_from_ = from;
   staged_ = fields;
   drive(protocol::SnapshotReceived{.from = peer,

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "base/planted_bug.h"
+#include "lab/core/value.h"
 #include "protocol/core/cluster_invariants.h"
 #include "protocol/core/protocol.h"
 
@@ -27,6 +28,19 @@ struct Start {
 struct Kind {
   std::string_view name;
   int step = 0;  // of the algorithm on the page
+  bool is_routine = false;
+  // Adds what this kind keeps in a message's hints, flags or context and a reader should know.
+  void (*explain)(const protocol::Message&, Fields&) = nullptr;
+};
+inline constexpr bool kRoutine = true;
+
+// A trace record as a note.
+struct Told {
+  std::string_view topic;
+  int step = 0;
+  // With the record's {a}, {b}, {c}, and {term}, which is b as a term. Empty: the engine's words.
+  std::string_view text = {};
+  std::vector<std::string_view> reasons = {};  // by c, from 1: said behind the text
 };
 
 struct Spec {
@@ -37,7 +51,7 @@ struct Spec {
   std::string_view term_name = "term";        // what the page calls it
   unsigned term_node_bits = 0;                // a term is round << bits | node; 0: a plain number
   // Trace records that are worth a note, with the step they belong to.
-  std::vector<std::pair<std::uint16_t, Kind>> traces = {};
+  std::vector<std::pair<std::uint16_t, Told>> traces = {};
   int propose_step = 0;
   int apply_step = 0;
   int role_step = 0;

@@ -85,7 +85,52 @@ std::string numbers_of(const std::vector<model::Member>& members) {
   return text;
 }
 
+Fields fields_for_people(const Spec& spec, const protocol::Message& message,
+                         const Payloads& payloads) {
+  Fields fields{{std::string(spec.term_name), term_value(spec, message.term)}};
+  if (message.reject) {
+    fields.set("answer", "no");
+  }
+  put(fields, "index", message.index.value());
+  put_term(spec, fields, fmt::format("log_{}", spec.term_name), message.log_term);
+  put(fields, "commit", message.commit.value());
+  List entries;
+  for (const protocol::EntryMeta& entry : message.entries) {
+    const bool is_noop = entry.kind == protocol::EntryKind::noop;
+    entries.emplace_back(words_of(is_noop ? "" : payloads.at({entry.index, entry.term})));
+  }
+  if (!entries.empty()) {
+    fields.set("entries", std::move(entries));
+  }
+  if (const auto explain = spec.messages.at(message.kind).explain; explain != nullptr) {
+    explain(message, fields);
+  }
+  return fields;
+}
+
 }  // namespace
+
+std::string name_of_node(std::uint64_t node) { return fmt::format("n{}", node); }
+
+std::string words_of(std::string_view payload) {
+  if (payload.empty()) {
+    return "no-op";
+  }
+  if (!payload.starts_with(kVoters)) {
+    return std::string(payload.substr(payload.find(':') + 1));
+  }
+  const auto configuration = configuration_in(payload);
+  const auto names_of = [](const std::vector<model::Member>& members) {
+    std::string names;
+    for (const model::Member& each : members) {
+      names += " " + each.name;
+    }
+    return names;
+  };
+  return fmt::format("voters{}{}{}", names_of(configuration->voters),
+                     configuration->is_joint() ? " with" : "",
+                     names_of(configuration->voters_outgoing));
+}
 
 std::string text_of(const model::Configuration& configuration) {
   return fmt::format(
@@ -111,7 +156,7 @@ std::shared_ptr<const model::Configuration> configuration_in(std::string_view te
 model::Member member(std::uint32_t node) {
   return {.id = model::NodeId{node},
           .incarnation = model::Incarnation{node},
-          .name = fmt::format("n{}", node),
+          .name = name_of_node(node),
           .peer_address = {}};
 }
 
@@ -143,12 +188,16 @@ Message to_lab(const Spec& spec, const protocol::Message& message, const Payload
   put(fields, "flags", message.flags);
   put(fields, "context", message.context);
   put(fields, "stamp", static_cast<std::uint64_t>(message.stamp.as_nanoseconds()));
-  return {std::string(spec.messages.at(message.kind).name), std::move(fields)};
+  const Kind& kind = spec.messages.at(message.kind);
+  return {.kind = std::string(kind.name),
+          .fields = fields_for_people(spec, message, payloads),
+          .hidden = std::move(fields),
+          .is_routine = kind.is_routine};
 }
 
 protocol::Message from_lab(const Spec& spec, ProcessId from, ProcessId to, const Message& message,
                            Payloads& payloads) {
-  const Fields& fields = message.fields;
+  const Fields& fields = message.hidden;
   const auto kind = std::ranges::find(spec.messages, message.kind, &Kind::name);
   OSTRAKA_ASSERT(kind != spec.messages.end(), "messages of an engine have its kinds");
   protocol::Message out;

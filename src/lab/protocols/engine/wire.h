@@ -1,5 +1,6 @@
 // A message of a production engine as one of the laboratory, and back. Nothing is lost on the way:
-// fields that are zero are left out, payloads go with their entries.
+// all of it travels in `hidden`, payloads with their entries; `fields` tell it to people. What is
+// zero is left out of both.
 //
 // Threads: pure functions.
 #pragma once
@@ -24,6 +25,10 @@ using Payloads = std::map<std::pair<model::LogIndex, model::Term>, std::string>;
 [[nodiscard]] std::string text_of(const model::Configuration& configuration);
 [[nodiscard]] std::shared_ptr<const model::Configuration> configuration_in(std::string_view text);
 [[nodiscard]] model::Member member(std::uint32_t node);
+
+// What an entry holds, for people: "x" of a client's request, "voters n1 n2 n4".
+[[nodiscard]] std::string words_of(std::string_view payload);
+[[nodiscard]] std::string name_of_node(std::uint64_t node);
 
 // A number, or "round.node".
 [[nodiscard]] std::string name_of_term(const Spec& spec, model::Term term);

@@ -27,6 +27,12 @@ enum Step : int {
   reads
 };
 
+void explain_accepted(const protocol::Message& message, Fields& fields) {
+  if ((message.flags & product::kFlagRange) != 0) {
+    fields.set("behind_a_gap_up_to", message.hint_index.value());
+  }
+}
+
 const engine::Spec& multi_paxos_spec() {
   using base::PlantedBug;
   using product::TraceKind;
@@ -39,9 +45,9 @@ const engine::Spec& multi_paxos_spec() {
                    {"prepare", prepares},
                    {"promise", promises},
                    {"accept", proposes},
-                   {"accepted", accepts},
-                   {"heartbeat", holds_on},
-                   {"heartbeat_ack", holds_on},
+                   {.name = "accepted", .step = accepts, .explain = explain_accepted},
+                   {"heartbeat", holds_on, engine::kRoutine},
+                   {"heartbeat_ack", holds_on, engine::kRoutine},
                    {"timeout_now", prepares},
                    {"read_request", reads},
                    {"read_ack", reads}},
@@ -49,13 +55,19 @@ const engine::Spec& multi_paxos_spec() {
       .term_name = "ballot",
       .term_node_bits = product::kNodeBits,
       .traces = {{number(TraceKind::promised), {"promise", promises}},
-                 {number(TraceKind::refused), {"refusal", promises}},
-                 {number(TraceKind::adopted), {"report", closes_gaps}},
+                 {number(TraceKind::refused),
+                  {"refusal",
+                   promises,
+                   "does not promise ballot {term}",
+                   {"it holds to a leader", "it no longer has those slots"}}},
+                 {number(TraceKind::adopted),
+                  {"report", closes_gaps, "learns from n{c} of slot {a} at ballot {term}"}},
                  {number(TraceKind::proposed_again), {"again", closes_gaps}},
                  {number(TraceKind::accepted), {"accept", accepts}},
-                 {number(TraceKind::chosen), {"chosen", chooses}},
-                 {number(TraceKind::chosen_beyond), {"chosen_beyond", chooses}},
-                 {number(TraceKind::read_round), {"round", reads}}},
+                 {number(TraceKind::chosen), {"chosen", chooses, "chosen up to slot {a}"}},
+                 {number(TraceKind::chosen_beyond),
+                  {"chosen_beyond", chooses, "slot {a} is chosen, behind a gap"}},
+                 {number(TraceKind::read_round), {"round", reads, "asks whether it still leads"}}},
       .propose_step = proposes,
       .apply_step = chooses,
       .role_step = holds_on,

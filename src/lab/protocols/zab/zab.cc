@@ -1,6 +1,7 @@
 #include "lab/protocols/zab/zab.h"
 
 #include "lab/protocols/engine/cluster.h"
+#include "lab/protocols/engine/wire.h"
 #include "protocol/zab/invariants.h"
 #include "protocol/zab/types.h"
 #include "protocol/zab/zab.h"
@@ -28,6 +29,13 @@ enum Step : int {
   reads
 };
 
+void explain_notification(const protocol::Message& message, Fields& fields) {
+  if (!message.hint_index.is_none()) {
+    fields.set("vote", engine::name_of_node(message.hint_index.value()));
+  }
+  fields.set("round", message.context);
+}
+
 const engine::Spec& zab_spec() {
   using base::PlantedBug;
   using product::TraceKind;
@@ -35,7 +43,7 @@ const engine::Spec& zab_spec() {
       .make = engine::make_engine<product::Zab>,
       .invariants = engine::make_invariants<product::Invariants>,
       .messages = {{"none", 0},
-                   {"notification", elects},
+                   {.name = "notification", .step = elects, .explain = explain_notification},
                    {"follower_info", discovers},
                    {"new_epoch", discovers},
                    {"ack_epoch", discovers},
@@ -45,24 +53,30 @@ const engine::Spec& zab_spec() {
                    {"up_to_date", establishes},
                    {"propose", broadcasts},
                    {"ack", broadcasts},
-                   {"ping", broadcasts},
-                   {"pong", broadcasts},
+                   {"ping", broadcasts, engine::kRoutine},
+                   {"pong", broadcasts, engine::kRoutine},
                    {"hand_over", gives_up},
                    {"sync", reads},
                    {"sync_ack", reads}},
       .timers = {"none", "election", "heartbeat", "deadline"},
       .term_name = "epoch",
-      .traces = {{number(TraceKind::decided), {"decided", elects}},
-                 {number(TraceKind::epoch_accepted), {"accept", discovers}},
-                 {number(TraceKind::epoch_refused), {"refusal", discovers}},
-                 {number(TraceKind::diff), {"diff", synchronises}},
-                 {number(TraceKind::trunc), {"trunc", synchronises}},
-                 {number(TraceKind::truncated), {"cut", synchronises}},
-                 {number(TraceKind::epoch_adopted), {"adopt", synchronises}},
-                 {number(TraceKind::established), {"established", establishes}},
-                 {number(TraceKind::committed), {"commit", delivers}},
-                 {number(TraceKind::given_up), {"gives_up", gives_up}},
-                 {number(TraceKind::read_round), {"round", reads}}},
+      .traces =
+          {{number(TraceKind::decided), {"decided", elects, "decides for n{a} in round {b}"}},
+           {number(TraceKind::epoch_accepted), {"accept", discovers, "accepts epoch {a} of n{b}"}},
+           {number(TraceKind::epoch_refused),
+            {"refusal",
+             discovers,
+             "refuses epoch {a} of n{b}",
+             {"it holds to a leader", "it is given to another"}}},
+           {number(TraceKind::diff), {"diff", synchronises, "DIFF for n{a} from entry {b}"}},
+           {number(TraceKind::trunc), {"trunc", synchronises, "TRUNC for n{a} from entry {b}"}},
+           {number(TraceKind::truncated), {"cut", synchronises, "cuts its log from entry {a}"}},
+           {number(TraceKind::epoch_adopted), {"adopt", synchronises, "adopts epoch {a}"}},
+           {number(TraceKind::established),
+            {"established", establishes, "epoch {a} is established"}},
+           {number(TraceKind::committed), {"commit", delivers, "commits up to entry {a}"}},
+           {number(TraceKind::given_up), {"gives_up", gives_up}},
+           {number(TraceKind::read_round), {"round", reads, "asks whether it still leads"}}},
       .propose_step = broadcasts,
       .apply_step = delivers,
       .role_step = elects,
