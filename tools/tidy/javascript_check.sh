@@ -1,10 +1,25 @@
 #!/usr/bin/env bash
-# ESLint on the project's JavaScript. Ends with 77 when it is not installed.
+# ESLint on the project's JavaScript; TypeScript's checker, strict, on what of it belongs to no test
+# and is not named in untyped_javascript.txt. Ends with 77 when they are not installed.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-eslint=tools/tidy/node_modules/.bin/eslint
-if [[ ! -x $eslint ]]; then
-  echo "skipped: ESLint is not installed (scripts/install-deps --test)"
-  exit 77
-fi
-exec "$eslint" --config tools/tidy/eslint.config.mjs --max-warnings 0 tests tools web
+bin=tools/tidy/node_modules/.bin
+for tool in eslint tsc; do
+  if [[ ! -x $bin/$tool ]]; then
+    echo "skipped: $tool is not installed (scripts/install-deps --test)"
+    exit 77
+  fi
+done
+"$bin/eslint" --config tools/tidy/eslint.config.mjs --max-warnings 0 tests tools web
+mapfile -t typed < <(find tools web -name node_modules -prune -o -regex '.*\.m?js' -print |
+  grep -vxFf tools/tidy/untyped_javascript.txt | sort)
+# Only files with this line are checked: those that they import may have no types.
+for file in "${typed[@]}"; do
+  grep -qx '// @ts-check' "$file" || {
+    echo "$file: the line '// @ts-check' is missing before its code" >&2
+    exit 1
+  }
+done
+"$bin/tsc" --noEmit --allowJs --strict --skipLibCheck --target es2023 --lib es2023,dom \
+  --module nodenext "${typed[@]}"
+echo "javascript_check: ${#typed[@]} files are typed"
