@@ -89,6 +89,19 @@ TEST_F(Watched, WhatIsAppliedAgainIsNotToldAgainButThatAnythingMayHaveChanged) {
   EXPECT_EQ(events(op(OpCode::set, "k", "2")), "k set:k ");
 }
 
+TEST_F(Watched, AKeyThatIsCopiedForASwapIsNotNew) {
+  replica_.run(op(OpCode::set, "k", "1"));
+  std::string results;
+  codec::ResultValue value;
+  ASSERT_TRUE(replica_.machine().read(command({op(OpCode::value_of, "k")}), results));
+  ASSERT_TRUE(codec::ResultReader(results).take(value));
+  listener_.wanted.events = kAllKinds;
+  Operation put = op(OpCode::put_value, "m", value.bytes);
+  put.number = static_cast<std::int64_t>(OpCode::swap_keyspaces);
+  EXPECT_EQ(events(put), "");
+  EXPECT_EQ(replica_.run(op(OpCode::get, "m")), replica_.run(op(OpCode::get, "k")));
+}
+
 TEST_F(Watched, EventsHaveTheNamesOfRedis) {
   listener_.wanted.events = kAllKinds;
   EXPECT_EQ(events(op(OpCode::set, "k", "1")), "new:k set:k ");

@@ -125,6 +125,13 @@ TEST_F(SealingTransactions, AScriptOverShardsWalksAWholeDatabase) {
   }
 }
 
+TEST_F(SealingTransactions, TheCommitOfAScriptWalksOnlySoFar) {
+  EXPECT_THAT(say(0, R"lua(EVAL "redis.call('set', 'a', 1) redis.call('select', 0) )lua"
+                     R"lua(for i = 1, 201 do redis.call('keys', '*') end" 1 a)lua"),
+              HasSubstr("walks 200000 keys of databases 0 to 15 at most"));
+  EXPECT_EQ(say(1, "EXISTS a"), "0");
+}
+
 // Who adds a key, and does not see the script's write, has come before it.
 TEST_F(SealingTransactions, AKeyThatComesBehindTheWalkOfAWholeDatabaseRunsTheScriptAgain) {
   pipeline(1, {"SELECT 0", "SET h1 1"});

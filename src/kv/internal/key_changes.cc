@@ -128,7 +128,7 @@ void KeyChanges::name_events(const Operation& operation) {
     const bool replaces =
         has_cleared_ && reason != codec::Reason::itself && reason != codec::Reason::restore;
     const bool is_new = (touched.before != Before::live && !replaces) || makes_anew(operation);
-    if (touched.is_there && is_new) {
+    if (touched.is_there && is_new && code_of_whole(operation) != OpCode::swap_keyspaces) {
       add_event(keyspace, key_of(touched), EventKind::created, kCreated);
     }
   }

@@ -62,8 +62,9 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   void perform_about_many(const codec::Operation& operation, OnAnswer done);
   // Of a keyspace that it has walked over: no key of it counts any more.
   void empty(model::KeyspaceId keyspace);
-  // A check_keys for what a walk has seen: the home shard has no seals.
-  void rely_on(const codec::Operation& check);
+  // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
+  // were looked at.
+  void rely_on(const codec::Operation& check, std::int64_t records);
   // Releases the claims of the attempt. Errors: as above; unknown_outcome.
   void commit(std::move_only_function<void(base::Status)> done);
   // Of what cannot go on: nothing of it will be committed.
@@ -120,8 +121,9 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   std::set<model::KeyspaceId> emptied_;
   Keys keys_;
   std::vector<std::string> walked_;  // commands of rely_on()
-  std::size_t bytes_ = 0;            // counted in the load of the node
-  std::size_t moments_ = 0;          // at which shards were read
+  std::int64_t walked_records_ = 0;
+  std::size_t bytes_ = 0;    // counted in the load of the node
+  std::size_t moments_ = 0;  // at which shards were read
   bool has_written_ = false;
   std::optional<base::Error> failure_;
 };

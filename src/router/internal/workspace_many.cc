@@ -61,9 +61,18 @@ void Workspace::empty(model::KeyspaceId keyspace) {
   }
 }
 
-void Workspace::rely_on(const codec::Operation& check) {
-  if (terms_.snapshot == nullptr && !model::is_partitioned(check.keyspace)) {
-    hold(walked_.emplace_back(codec::command_of({&check, 1})).size());
+void Workspace::rely_on(const codec::Operation& check, std::int64_t records) {
+  // The commit walks all of it again, in one entry: more would hold up the home shard.
+  constexpr std::int64_t kWalkedMax = 200'000;
+  if (terms_.snapshot != nullptr || model::is_partitioned(check.keyspace)) {
+    return;
+  }
+  hold(walked_.emplace_back(codec::command_of({&check, 1})).size());
+  walked_records_ += records;
+  if (walked_records_ > kWalkedMax) {
+    fail({base::ErrorCode::too_large, "a transaction over shards walks " +
+                                          std::to_string(kWalkedMax) +
+                                          " keys of databases 0 to 15 at most"});
   }
 }
 

@@ -100,7 +100,7 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
       check.number = static_cast<std::int64_t>(static_cast<std::uint64_t>(check.number) +
                                                codec::weight_of_key(check, value.bytes));
     }
-    workspace_->rely_on(check);
+    workspace_->rely_on(check, counts() ? check.number : page().number);
     put_right();
   }
 
@@ -137,7 +137,8 @@ class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
                            .flags = codec::kCheckCount,
                            .number = was_counted,
                            .key = written_[i],
-                           .key2 = std::string(written_[i]) + '\0'});
+                           .key2 = std::string(written_[i]) + '\0'},
+                          1);
     }
     ask(types_of_written(), &Workspace::perform, &WalkInWorkspace::take_written);
   }
