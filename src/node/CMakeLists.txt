@@ -141,10 +141,12 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc
+    bundles_test.cc
     channels_test.cc
     client_sessions_test.cc
     clock_report_test.cc
     cluster_test.cc
+    cutting_faults_test.cc
     cutting_test.cc
     directory_access_test.cc
     engine_test.cc
@@ -162,6 +164,7 @@ ostraka_module(
     merge_clients_test.cc
     merge_recovery_test.cc
     merge_test.cc
+    moments_test.cc
     node_test.cc
     node_world_test.h
     open_transactions_test.cc
@@ -180,6 +183,7 @@ ostraka_module(
     shard_report_test.cc
     snapshots_test.cc
     spread_scripts_test.cc
+    staging_world_test.h
     start_room_test.cc
     survivor_test.cc
     version_raise_test.cc
