@@ -48,8 +48,9 @@ ostraka_edges(protocol/testing 1b base model protocol/core)
 ostraka_edges(protocol/raft 1b base model protocol/core protocol/quorum)
 ostraka_edges(protocol/multi_paxos 1b base model protocol/core protocol/quorum)
 ostraka_edges(protocol/zab 1b base model protocol/core protocol/quorum)
+ostraka_edges(protocol/appointed 1b base model protocol/core)
 ostraka_edges(protocol/engines 1b base model protocol/core protocol/raft protocol/multi_paxos
-              protocol/zab)
+              protocol/zab protocol/appointed)
 ostraka_edges(codec 1b base model protocol/core)
 ostraka_edges(rdb 1b base codec)
 ostraka_edges(check 1b base)
@@ -90,7 +91,8 @@ ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
-              versioned kv replica store router client gateway/resp gateway/http node lab/core)
+              versioned kv replica store router client gateway/resp gateway/http node lab/core
+              protocol/appointed)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
               engine_rocksdb script node)
 ostraka_edges(bench 5b base model port codec net tls)

@@ -117,6 +117,15 @@
   X(node, steps_without_epoch, "carries out a step whoever ordered it, and by whatever members")   \
   X(placement, remove_first, "a copy leaves before another one votes in its place")                \
   X(engine, rename_before_sync, "a new image has its name before it is durable")                   \
+  X(appointed, anybody_takes_over, "a backup that does not count takes over")                      \
+  X(appointed, leads_within_promise, "a backup takes over while the lease stands on it")           \
+  X(appointed, alone_unrecorded, "waits for a backup no more before that is recorded")             \
+  X(appointed, counts_at_once, "a backup counts before it has caught up")                          \
+  X(appointed, asked_not_awaited, "a new backup is waited for only once the answer has come")      \
+  X(appointed, passed_on_before_durable, "a link passes on what is not on its disk yet")           \
+  X(appointed, tail_dropped_within_lease, "the chain closes while its tail may still read")        \
+  X(appointed, parted_stays, "a copy goes on with writes that a takeover has lost")                \
+  X(appointed, steps_ahead, "steps of transactions are answered ahead of the backups")             \
   X(sim, seed_by_address, "runs of one seed differ from process to process")                       \
   X(sim, next_version, "no bug: a node of the next version, with an entry type that others lack")
 

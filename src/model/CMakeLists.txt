@@ -1,6 +1,6 @@
 ostraka_module(
   NAME model
   LAYER 0
-  HEADERS cluster_version.h directory.h ids.h membership.h replication.h replication_names.h
+  HEADERS appointment.h cluster_version.h directory.h ids.h membership.h replication.h replication_names.h
           shard.h
   DEPS base)

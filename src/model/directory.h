@@ -7,12 +7,14 @@
 #pragma once
 
 #include "base/time.h"
+#include "model/appointment.h"
 #include "model/ids.h"
 #include "model/replication.h"
 #include "model/shard.h"
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -65,6 +67,22 @@ struct Holder {
   friend auto operator<=>(const Holder&, const Holder&) = default;
 };
 
+// What a takeover in the mode performance has cost, as the node that answered the writes found it.
+struct LostWrites {
+  NodeId node;    // keeps them in a file; none: nothing was ever lost
+  Term epoch;     // of the last of them
+  LogIndex from;  // their first entry
+  std::uint64_t count = 0;
+  friend bool operator==(const LostWrites&, const LostWrites&) = default;
+};
+
+// Shared, since directories are copied and most shards have none; compared by value.
+struct SharedAppointment : std::shared_ptr<const Appointment> {
+  friend bool operator==(const SharedAppointment& a, const SharedAppointment& b) {
+    return a.get() == b.get() || (a && b && *a == *b);
+  }
+};
+
 struct ShardRecord {
   ShardId id;  // from 2, never re-used
   ShardBounds bounds;
@@ -79,6 +97,9 @@ struct ShardRecord {
   // Its left neighbour has its keys. It is not routed to, not begun and not deleted: for a while
   // its copies answer what is sent again, and give the keys to copies of the neighbour that lag.
   bool merged = false;
+  // Of a shard that is_appointed(), and only of such: changed by its own copies alone.
+  SharedAppointment appointment = {};
+  LostWrites lost = {};  // the last time
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;
 };
 

@@ -47,6 +47,7 @@ constexpr std::array<StepName, std::variant_size_v<protocol::EventBody>> kSteps{
     {EventKind::input, "campaign", "is asked to stand"},
     {EventKind::input, "step_down", "is asked to give up"},
     {EventKind::input, "disk_space", "its disk has no room, or again"},
+    {EventKind::input, "appointment", "hears who is appointed"},
 }};
 
 // What the codec carries: the copy that arrives is equal in it.

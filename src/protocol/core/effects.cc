@@ -30,6 +30,7 @@ void Effects::clear() {
   log_lost.reset();
   role_change.reset();
   configuration.reset();
+  appointment.reset();
   trace.clear();
 }
 

@@ -128,6 +128,9 @@ struct Effects {
   std::optional<RoleChange> role_change;
   // set when the configuration in use changed
   std::shared_ptr<const model::Configuration> configuration;
+  // To be recorded if the directory has the serial before it. What it has afterwards comes as
+  // AppointmentKnown, or nothing does: the engine asks again.
+  std::shared_ptr<const model::Appointment> appointment;
   std::vector<TraceRecord> trace;
 
   // Empties every outbox and keeps its capacity.

@@ -50,6 +50,8 @@ struct EngineProbe {
   bool elects_best = false;
   // The message that brings a follower's promise to a leader with a lease; 0 = none.
   std::uint8_t promise_kind = 0;
+  // Of an engine whose leaders are appointed: by which rules, in the harness of the engines' tests.
+  model::Replication rules = {};
 };
 
 // "?" for a number that names nothing.

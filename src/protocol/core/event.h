@@ -3,11 +3,13 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "model/appointment.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "protocol/core/message.h"
 
 #include <cstdint>
+#include <memory>
 #include <variant>
 
 namespace ostraka::protocol {
@@ -35,6 +37,7 @@ struct Received {
 struct Propose {
   RequestId id;
   std::uint32_t payload_bytes = 0;
+  bool needs_backups = false;  // is not answered ahead of them (Protocol::answers_ahead)
 };
 
 // An Append effect is on stable storage; token, term and index are those of the effect (all three,
@@ -117,10 +120,16 @@ struct DiskSpace {
   bool unfit = false;
 };
 
-using EventBody =
-    std::variant<Started, TimerFired, Received, Propose, Durable, Applied, ReadBarrier,
-                 ChangeMembership, TransferLeadership, SnapshotSent, SnapshotReceived,
-                 SnapshotInstalled, LogCompacted, PeerUnreachable, Campaign, StepDown, DiskSpace>;
+// What the directory says about a shard that is appointed, or said at some time. Engines that elect
+// their leader never get it.
+struct AppointmentKnown {
+  std::shared_ptr<const model::Appointment> appointment;  // not null
+};
+
+using EventBody = std::variant<Started, TimerFired, Received, Propose, Durable, Applied,
+                               ReadBarrier, ChangeMembership, TransferLeadership, SnapshotSent,
+                               SnapshotReceived, SnapshotInstalled, LogCompacted, PeerUnreachable,
+                               Campaign, StepDown, DiskSpace, AppointmentKnown>;
 
 struct Event {
   base::Instant now;  // monotonic, never decreases over the events of an instance

@@ -1,5 +1,6 @@
 #include "protocol/engines/engines.h"
 
+#include "protocol/appointed/appointed.h"
 #include "protocol/multi_paxos/multi_paxos.h"
 #include "protocol/raft/raft.h"
 #include "protocol/zab/zab.h"
@@ -58,6 +59,10 @@ std::string engine_names() {
     names += (names.empty() ? "" : ", ") + std::string(engine.name);
   }
   return names;
+}
+
+std::unique_ptr<Protocol> make_appointed(const ProtocolParts& parts) {
+  return std::make_unique<appointed::Appointed>(parts);
 }
 
 }  // namespace ostraka::protocol

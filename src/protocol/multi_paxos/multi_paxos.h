@@ -65,6 +65,7 @@ class MultiPaxos final : public Protocol {
   void on(const PeerUnreachable& event);
   void on(const StepDown&);
   void on(const DiskSpace& event) { disk_ = event; }
+  void on(const AppointmentKnown&) {}
   void dispatch(const Message& message);
   bool settle_ballot(const Message& message);
   bool follow(const Message& message);

@@ -53,6 +53,7 @@ class Raft final : public Protocol {
   void on(const PeerUnreachable& event);
   void on(const StepDown&);
   void on(const DiskSpace& event) { disk_ = event; }
+  void on(const AppointmentKnown&) {}
   bool settle_term(const Message& message);
   void answer_old_term(const Message& message);
   void on_heartbeat_timer();

@@ -49,6 +49,7 @@ Cluster::Cluster(const ClusterOptions& options)
 }
 
 void Cluster::start() {
+  found_directory();
   for (Node& node : nodes_) {
     boot(node);
   }
@@ -98,6 +99,10 @@ void Cluster::boot(Node& node) {
   node.staged_from = {};
   ++node.starts;
   step(node, Started{});
+  if (!appointments_.empty()) {  // its own copy of the directory may be old
+    tell_appointment(node, prng_.below(appointments_.size()), options_.delay_max_us);
+    tell_appointment(node, appointments_.size() - 1, 30 * options_.delay_max_us);
+  }
 }
 
 void Cluster::say(std::string line) {
@@ -124,6 +129,12 @@ void Cluster::sample_leases() {
   for (Node& node : nodes_) {
     invariants_->observe_lease(
         node.id, node.protocol != nullptr && node.protocol->lease_covers(local(node)));
+    if (node.protocol != nullptr && node.protocol->tail_lease_covers(local(node))) {
+      const RequestId read{std::uint64_t{1} << 63};
+      ++counters_.tail_reads;
+      invariants_->observe_read_asked(node.id, read);
+      invariants_->observe_read_ready(node.id, read, node.protocol->commit_index());
+    }
   }
   if (!violation_) {
     violation_ = invariants_->check();
@@ -172,6 +183,7 @@ void Cluster::take_effects(Node& node) {
     send(node, packet_of(message));
   }
   take_snapshots(node);
+  ask_directory(node);
   take_answers(node);
 }
 
@@ -456,6 +468,8 @@ Cluster::Counters& Cluster::Counters::operator+=(const Counters& other) {
   elections += other.elections;
   snapshots += other.snapshots;
   steps += other.steps;
+  tail_reads += other.tail_reads;
+  parted += other.parted;
   return *this;
 }
 

@@ -101,6 +101,14 @@ struct SnapshotTransfer {
   bool lost = false;
 };
 
+// On its way to the directory, or from there to a node.
+struct DirectoryPacket {
+  model::NodeId node;
+  std::shared_ptr<const model::Appointment> appointment;
+  bool is_request = false;
+  std::int64_t at = 0;
+};
+
 class Cluster {
  public:
   explicit Cluster(const ClusterOptions& options);
@@ -159,6 +167,11 @@ class Cluster {
   void deliver_at(std::size_t place, bool keep_a_copy);
   void drop_at(std::size_t place);
 
+  // The directory, for an engine whose leaders are appointed (cluster_directory.cc). It is as slow
+  // and lossy as the network, and not reached by one of several nodes that reaches no other.
+  void set_directory(bool answers) { directory_answers_ = answers; }
+  [[nodiscard]] const model::Appointment& appointment() const { return *appointments_.back(); }
+
   // Time.
   void run_for(std::int64_t microseconds);
   [[nodiscard]] std::int64_t true_time() const { return time_ns_; }
@@ -189,6 +202,8 @@ class Cluster {
     std::uint64_t elections = 0;
     std::uint64_t snapshots = 0;
     std::uint64_t steps = 0;
+    std::uint64_t tail_reads = 0;
+    std::uint64_t parted = 0;  // copies that were replaced for it
     Counters& operator+=(const Counters& other);
   };
   [[nodiscard]] const Counters& counters() const { return counters_; }
@@ -218,6 +233,12 @@ class Cluster {
   void run_one();
   void finish_transfer(const SnapshotTransfer& transfer);
   void sample_leases();
+  void found_directory();
+  void ask_directory(const Node& node);
+  void tell_appointment(const Node& node, std::size_t place, std::int64_t delay_max_us);
+  [[nodiscard]] bool reaches_directory(model::NodeId node) const;
+  [[nodiscard]] bool run_directory();
+  void replace_parted();
   [[nodiscard]] std::int64_t delay(std::int64_t low_us, std::int64_t high_us);
 
   ClusterOptions options_;
@@ -226,6 +247,9 @@ class Cluster {
   std::vector<Node> nodes_;
   std::vector<Packet> packets_;
   std::vector<SnapshotTransfer> transfers_;
+  std::vector<std::shared_ptr<const model::Appointment>> appointments_;  // all that were recorded
+  std::vector<DirectoryPacket> directory_packets_;
+  bool directory_answers_ = true;
   std::set<std::pair<std::uint32_t, std::uint32_t>> cuts_;
   std::vector<std::pair<std::pair<std::uint32_t, std::uint32_t>, std::uint8_t>> holds_;
   std::unique_ptr<ClusterInvariants> invariants_;

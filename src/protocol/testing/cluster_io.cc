@@ -248,11 +248,17 @@ std::int64_t Cluster::next_time() const {
   for (const SnapshotTransfer& transfer : transfers_) {
     next = std::min(next, transfer.at);
   }
+  for (const DirectoryPacket& packet : directory_packets_) {
+    next = std::min(next, packet.at);
+  }
   return std::max(next, time_ns_);
 }
 
 // Runs the one thing that is due at time_ns_.
 void Cluster::run_one() {
+  if (run_directory()) {
+    return;
+  }
   for (Node& node : nodes_) {
     if (node.protocol == nullptr) {
       continue;
@@ -303,6 +309,7 @@ void Cluster::run_for(std::int64_t microseconds) {
     run_one();
   }
   time_ns_ = std::max(time_ns_, end);
+  replace_parted();
   const std::int64_t limit = 2 * options_.settings.election_timeout_max.as_nanoseconds();
   for (const auto& [id, asked] : open_reads_) {
     if (time_ns_ - asked.first > limit && !violation_) {

@@ -15,6 +15,7 @@ ClusterOptions options_of(const EngineProbe& engine, std::uint64_t seed, base::P
   options.engine = &engine;
   options.seed = seed;
   options.voters = 3 + static_cast<std::uint32_t>(prng.below(3));
+  options.voters -= model::is_appointed(engine.rules) ? 1 : 0;
   options.spares = static_cast<std::uint32_t>(prng.below(3));
   options.drift_per_mille = static_cast<std::uint32_t>(prng.below(11));
   options.loss_per_mille = prng.chance(1, 2) ? static_cast<std::uint32_t>(prng.below(100)) : 0;
@@ -76,7 +77,12 @@ class Driver {
     return leader == 0 || prng_.chance(1, 10) ? any() : leader;
   }
 
+  [[nodiscard]] bool is_appointed() const { return model::is_appointed(options_.engine->rules); }
+
   void act() {
+    if (is_appointed() && prng_.chance(1, 8)) {
+      cluster_.set_directory(prng_.chance(3, 4));
+    }
     const std::uint64_t dice = prng_.below(100);
     if (focus_ == Focus::elections && dice >= 30 && prng_.chance(1, 20)) {
       election_storm();
@@ -271,8 +277,10 @@ class Driver {
   std::optional<std::string> quiet_end() {
     cluster_.heal();
     cluster_.release();
+    cluster_.set_directory(true);
     // Where the membership never changed any majority must do: some of the dead stay so.
-    std::uint64_t dead = focus_ == Focus::elections ? prng_.below((voters_ + 1) / 2) : 0;
+    const bool elects = focus_ == Focus::elections && !is_appointed();
+    std::uint64_t dead = elects ? prng_.below((voters_ + 1) / 2) : 0;
     for (std::uint32_t id = 1; id <= cluster_.size(); ++id) {
       const bool stays = dead > 0 && id <= voters_ && cluster_.protocol_of(id) == nullptr;
       dead -= stays ? 1 : 0;

@@ -55,6 +55,7 @@ class Zab final : public Protocol {
   void on(const PeerUnreachable& event);
   void on(const StepDown&);
   void on(const DiskSpace& event) { disk_ = event; }
+  void on(const AppointmentKnown&) {}
   void dispatch(const Message& message);
   bool settle_epoch(const Message& message);
   void on_heartbeat_timer();
