@@ -1,9 +1,11 @@
 #include "codec/directory.h"
 
+#include "codec/configuration.h"
 #include "codec/directory_changes.h"
 
 #include <algorithm>
 #include <limits>
+#include <memory>
 #include <tuple>
 
 namespace ostraka::codec {
@@ -16,6 +18,8 @@ constexpr std::uint8_t kKeyspaceWithReads = 2;
 constexpr std::uint8_t kKeyspaceWithHistory = 3;
 // The same, with another replication than consensus.
 constexpr std::uint8_t kKeyspaceWithReplication = 4;
+// Of a shard that is appointed.
+constexpr std::uint8_t kShardWithAppointment = 2;
 constexpr std::uint8_t kExpected = 1;
 constexpr std::uint8_t kMerged = 2;
 constexpr std::size_t kHolderBytesMin = 1 + 8;
@@ -163,7 +167,65 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   }
 }
 
-void read_shard(base::Reader& in, model::ShardRecord& record) {
+void write_appointment(const model::Appointment& appointment, base::Writer& writer) {
+  writer.varint(appointment.serial);
+  writer.varint(appointment.epoch.value());
+  writer.varint(appointment.primary.value());
+  writer.varint(appointment.backups.size());
+  for (const model::NodeId backup : appointment.backups) {
+    writer.varint(backup.value());
+  }
+  std::string members;
+  encode_configuration(appointment.members, members);
+  writer.bytes(members);
+  write_replication(appointment.rules, writer);
+  writer.u8(appointment.is_handed_over ? 1 : 0);
+  writer.varint(appointment.ends_of.value());
+  writer.varint(appointment.ends.size());
+  for (const model::EpochEnd& end : appointment.ends) {
+    writer.varint(end.epoch.value());
+    writer.varint(end.last.value());
+  }
+}
+
+// Each of the named nodes once, and among the voters.
+bool names_voters(const model::Appointment& appointment) {
+  const auto named = std::ranges::count_if(
+      appointment.members.voters, [&](const auto& voter) { return appointment.names(voter.id); });
+  return static_cast<std::size_t>(named) == appointment.backups.size() + 1;
+}
+
+void read_appointment(base::Reader& in, model::Appointment& appointment) {
+  appointment.serial = in.varint();
+  appointment.epoch = model::Term(in.varint());
+  appointment.primary = read_id<model::NodeId>(in);
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    appointment.backups.push_back(read_id<model::NodeId>(in));
+  }
+  appointment.members = decode_configuration(in.bytes()).value_or(model::Configuration());
+  read_replication(in, appointment.rules);
+  appointment.is_handed_over = in.u8() != 0;
+  appointment.ends_of = model::Term(in.varint());
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const model::Term epoch(in.varint());
+    appointment.ends.push_back({epoch, model::LogIndex(in.varint())});
+  }
+  if (!model::is_appointed(appointment.rules) || !names_voters(appointment)) {
+    in.mark_bad();
+  }
+}
+
+void read_appointed(base::Reader& in, model::ShardRecord& record) {
+  auto appointment = std::make_shared<model::Appointment>();
+  read_appointment(in, *appointment);
+  record.appointment = {std::move(appointment)};
+  record.lost.node = read_id<model::NodeId>(in);
+  record.lost.epoch = model::Term(in.varint());
+  record.lost.from = model::LogIndex(in.varint());
+  record.lost.count = in.varint();
+}
+
+void read_shard(base::Reader& in, std::uint8_t version, model::ShardRecord& record) {
   record.id = model::ShardId(in.varint());
   read_bounds(in, record.bounds);
   read_holders(in, record.founders);
@@ -173,6 +235,9 @@ void read_shard(base::Reader& in, model::ShardRecord& record) {
   record.merged = stage == kMerged;
   if (stage > kMerged) {
     in.mark_bad();
+  }
+  if (version == kShardWithAppointment) {
+    read_appointed(in, record);
   }
 }
 
@@ -273,12 +338,19 @@ std::string encode(const model::KeyspaceRecord& record) {
 std::string encode(const model::ShardRecord& record) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kDirectoryFormat);
+  writer.u8(record.appointment ? kShardWithAppointment : kDirectoryFormat);
   writer.varint(record.id.value());
   write_bounds(record.bounds, writer);
   write_holders(record.founders, writer);
   write_holders(record.holders, writer);
   writer.u8(record.expected ? kExpected : record.merged ? kMerged : 0);
+  if (record.appointment) {
+    write_appointment(*record.appointment, writer);
+    writer.varint(record.lost.node.value());
+    writer.varint(record.lost.epoch.value());
+    writer.varint(record.lost.from.value());
+    writer.varint(record.lost.count);
+  }
   return out;
 }
 
@@ -332,10 +404,12 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   base::Reader in(value);
   const std::uint8_t version = in.u8();
   const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
+  const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
   const bool is_known = version == kDirectoryFormat ||
                         (version == kKeyspaceWithReads && is_keyspace) ||
                         (version == kKeyspaceWithHistory && is_keyspace) ||
                         (version == kKeyspaceWithReplication && is_keyspace) ||
+                        (version == kShardWithAppointment && is_shard) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {
     return base::fail(base::ErrorCode::format_unknown, "record of the directory");
@@ -350,8 +424,8 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
   } else if (is_keyspace) {
     read_keyspace(in, version, directory.keyspaces.emplace_back());
     known = key == directory_key(directory.keyspaces.back().id);
-  } else if (key.starts_with(static_cast<char>(Kind::shard))) {
-    read_shard(in, directory.shards.emplace_back());
+  } else if (is_shard) {
+    read_shard(in, version, directory.shards.emplace_back());
     known = key == directory_key(directory.shards.back().id);
   } else if (key.starts_with(static_cast<char>(Kind::node))) {
     read_node(in, directory.nodes.emplace_back());

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -193,6 +194,33 @@ TEST(Directory, DamageIsRefused) {
     std::string later = value;
     later[0] = 9;
     EXPECT_EQ(decode_directory_record(key, later, read).error().code, ErrorCode::format_unknown);
+  }
+}
+
+TEST(Directory, AnAppointmentComesBackWholeOrNotAtAll) {
+  const auto member = [](std::uint32_t id) {
+    return model::Member{model::NodeId(id), model::Incarnation(id), {}, {}};
+  };
+  model::Appointment appointment = model::first_appointment({.kind = model::ReplicationKind::chain},
+                                                            {member(7), member(2), member(300)});
+  appointment.members.learners = {member(9)};
+  appointment.ends_of = model::Term(5);
+  appointment.ends = {{model::Term(1), model::LogIndex(2)}, {model::Term(4), model::LogIndex(900)}};
+  model::ShardRecord shard = sample().shards.front();
+  shard.appointment = {std::make_shared<const model::Appointment>(appointment)};
+  shard.lost = {model::NodeId(2), model::Term(3), model::LogIndex(77), 1000};
+  const std::string key = directory_key(shard.id);
+  const std::string value = encode(shard);
+  model::Directory read;
+  ASSERT_TRUE(decode_directory_record(key, value, read).has_value());
+  EXPECT_EQ(read.shards.front(), shard);
+  for (std::size_t n = 0; n < value.size(); ++n) {
+    EXPECT_FALSE(decode_directory_record(key, value.substr(0, n), read).has_value()) << n;
+  }
+  for (const std::uint32_t twice_or_no_voter : {7U, 2U, 9U}) {
+    appointment.backups.back() = model::NodeId(twice_or_no_voter);
+    shard.appointment = {std::make_shared<const model::Appointment>(appointment)};
+    EXPECT_FALSE(decode_directory_record(key, encode(shard), read).has_value());
   }
 }
 

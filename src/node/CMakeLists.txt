@@ -5,6 +5,8 @@ ostraka_module(
     cluster.cc
     internal/address_change.cc
     internal/admin.cc
+    internal/appointed_shards.cc
+    internal/appointments.cc
     internal/admin_frame.cc
     internal/channel_frames.cc
     internal/clock_report.cc
@@ -31,6 +33,7 @@ ostraka_module(
     internal/keyspace_requests.cc
     internal/keyspace_view.cc
     internal/load_samples.cc
+    internal/lost_lines.cc
     internal/lost_shards.cc
     internal/member_changes.cc
     internal/merge_steps.cc
@@ -45,6 +48,7 @@ ostraka_module(
     internal/node_status.cc
     internal/node_view.cc
     internal/origin.cc
+    internal/parted_copies.cc
     internal/peer_watch.cc
     internal/piece_versions.cc
     internal/repeat_guard.cc
@@ -75,6 +79,8 @@ ostraka_module(
   INTERNAL_HEADERS
     internal/address_change.h
     internal/admin.h
+    internal/appointed_shards.h
+    internal/appointments.h
     internal/admin_frame.h
     internal/channel_frames.h
     internal/clock_report.h
@@ -103,6 +109,7 @@ ostraka_module(
     internal/keyspace_requests.h
     internal/keyspace_view.h
     internal/load_samples.h
+    internal/lost_lines.h
     internal/lost_shards.h
     internal/member_changes.h
     internal/merge_steps.h
@@ -116,6 +123,7 @@ ostraka_module(
     internal/node_status.h
     internal/node_view.h
     internal/origin.h
+    internal/parted_copies.h
     internal/peer_watch.h
     internal/piece_versions.h
     internal/repeat_guard.h
@@ -141,6 +149,7 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc
+    appointed_test.cc
     channels_test.cc
     clock_report_test.cc
     cluster_test.cc

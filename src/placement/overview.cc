@@ -99,7 +99,7 @@ void add_shared(const Picture& picture, Cluster& cluster, const Policy& policy, 
     }
     Places voters = voting_places(shard, cluster);
     // An even number votes while one takes the place of another, often of its own zone.
-    const bool is_changing = voters.size() % 2 == 0;
+    const bool is_changing = voters.size() % 2 == 0 && voters.size() != policy.voters;
     std::erase_if(voters, [](const Place* place) { return place->node->given_up; });
     if (!is_changing && share(voters, label)) {
       shards.push_back(std::to_string(shard.id.value()));
@@ -178,8 +178,8 @@ std::vector<Shortcoming> shortcomings(const Picture& picture, const NodeNames& n
                          " for them"});
     }
     add_lack_of_room(picture, cluster, policy, names, all);
-    const Places spread =
-        cluster.best_spread(policy, voters_of(std::min(policy.voters, cluster.staying())));
+    const Places spread = cluster.best_spread(
+        policy, voters_of(std::min(policy.voters, cluster.staying()), keyspace));
     for (const std::size_t label : policy.labels) {
       if (share(spread, label)) {
         all.push_back({Lack::spread, keyspace.id,

@@ -92,7 +92,7 @@ std::vector<std::vector<model::NodeId>> place(const Picture& picture,
   Cluster cluster(picture, &record);
   const Policy& policy = *cluster.policy_of(record.id);
   Emptiest emptiest(cluster, record.id.value());
-  const std::size_t founders = voters_of(std::min(policy.voters, emptiest.size()));
+  const std::size_t founders = voters_of(std::min(policy.voters, emptiest.size()), record);
   // What each one must add at least, with the present labels.
   std::vector<Misplacement> accepted;
   const Places spread = cluster.best_spread(policy, founders);

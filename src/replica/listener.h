@@ -94,6 +94,17 @@ class Host {
   [[nodiscard]] virtual bool is_silent(model::NodeId /*node*/) const { return false; }
 };
 
+// Whoever can have an appointment recorded (protocol::Effects::appointment).
+class Appointer {
+ public:
+  Appointer() = default;
+  Appointer(const Appointer&) = delete;
+  Appointer& operator=(const Appointer&) = delete;
+  virtual ~Appointer() = default;
+  virtual void on_wanted(model::ShardId shard,
+                         std::shared_ptr<const model::Appointment> appointment) = 0;
+};
+
 // The owner of sessions. Every accepted command ends in on_result or on_refused here, or
 // on_leadership tells that it must be sent again (to the new leader, the whole unacknowledged
 // suffix in order).

@@ -81,6 +81,12 @@ void Replica::campaign() { impl_->feed(protocol::Campaign{}); }
 
 void Replica::step_down() { impl_->feed(protocol::StepDown{}); }
 
+void Replica::appoint(const std::shared_ptr<const model::Appointment>& appointment,
+                      Appointer& appointer) {
+  impl_->set_appointer(appointer);
+  impl_->feed(protocol::AppointmentKnown{appointment});
+}
+
 void Replica::on_message(protocol::Message& message, std::span<const base::Buffer> payloads) {
   impl_->receive(message, payloads);
 }

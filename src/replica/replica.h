@@ -42,7 +42,7 @@ class NodeLeases;
 class NodePromises;
 
 enum class ReadKind : std::uint8_t {
-  linearizable,  // leader only: lease, else a read barrier; elsewhere not_leader
+  linearizable,  // leader (lease, else a read barrier) or a chain's tail; elsewhere not_leader
   // any replica: provably not staler than max_staleness (0 = linearizable on a follower)
   bounded_staleness,
   stale,  // any replica: whatever is applied, at once
@@ -223,6 +223,8 @@ class Replica final {
                          OnDone on_done);
   void campaign();
   void step_down();
+  // Of a shard that is appointed: what the directory says, and whom to ask for changes from now on.
+  void appoint(const std::shared_ptr<const model::Appointment>& appointment, Appointer& appointer);
 
   // --- From the peers. ---
   // Fills message.configurations from the payloads. One payload per entry.

@@ -51,9 +51,10 @@ class ClusterRouter::Impl {
 // Only a shard that is led here gets a router for others' sake: a stray frame must not.
 bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
                                      base::ByteView body) {
-  // So does one whose copy here may be read by others.
+  // So does one whose copy here may be read by others, or be the tail of a chain.
   const bool is_for_copy = !body.empty() &&
-                           body.front() == static_cast<char>(RequestKind::bounded_reads) &&
+                           (body.front() == static_cast<char>(RequestKind::bounded_reads) ||
+                            model::is_appointed(shard)) &&
                            others.find(shard) == nullptr && others.is_known(shard);
   NodeRouter* router =
       led_here.contains(shard) || is_for_copy ? &others.at(shard) : others.find(shard);

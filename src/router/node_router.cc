@@ -503,6 +503,8 @@ void NodeRouter::spread_reads(std::optional<base::ChoicePolicy> policy,
   impl_->reads.set_spread(policy, std::move(replicas));
 }
 
+void NodeRouter::read_at(model::NodeId tail) { impl_->reads.set_tail(tail); }
+
 void NodeRouter::stop() { impl_->stop(); }
 
 RouterStatus NodeRouter::status() const { return impl_->status(); }

@@ -135,6 +135,8 @@ class NodeRouter final : public Router, public replica::SessionListener {
   // answers them, if there is one, and else the leader.
   void spread_reads(std::optional<base::ChoicePolicy> policy,
                     std::vector<base::ReplicaWeight> replicas);
+  // Of a chain: who gets the linearizable reads. None: the leader.
+  void read_at(model::NodeId tail);
 
   // Completes everything in flight: shutting_down when certainly not done, else unknown_outcome.
   // Refuses new calls.

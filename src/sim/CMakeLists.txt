@@ -1,5 +1,11 @@
 # The scenarios travel inside the program.
 set(scenario_names
+    appointed_availability
+    appointed_chain
+    appointed_chain_repair
+    appointed_performance
+    appointed_protection
+    appointed_replaced
     clocks
     clocks_late_ack
     clocks_paxos_late_ack
@@ -259,6 +265,7 @@ ostraka_module(
     internal/walk_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
+       protocol/appointed
   EXTERNAL fmt::fmt
   TESTS
     message_control_test.cc

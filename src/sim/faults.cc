@@ -31,6 +31,14 @@ std::int64_t number_at(const Words& words, std::size_t at, std::int64_t otherwis
 std::string text_of(const Words& words) { return fmt::format("{}", fmt::join(words, " ")); }
 
 // The machines that a word names now.
+// "17.0": the primary or head of database 17; "17.1": its first backup, and so on.
+bool is_place_of(const std::string& who, std::uint32_t& database, std::uint32_t& place) {
+  const char* const end = who.data() + who.size();
+  const auto first = std::from_chars(who.data(), end, database);
+  return first.ec == std::errc() && first.ptr != end && *first.ptr == '.' &&
+         std::from_chars(first.ptr + 1, end, place).ec == std::errc();
+}
+
 std::vector<std::string> resolve(World& world, const std::string& who) {
   const std::vector<std::string>& names = world.names();
   if (who == "all") {
@@ -38,6 +46,10 @@ std::vector<std::string> resolve(World& world, const std::string& who) {
   }
   if (who == "random") {
     return {names[world.prng().below(names.size())]};
+  }
+  if (std::uint32_t database = 0, place = 0; is_place_of(who, database, place)) {
+    const std::string appointed = world.pieces().appointed(database, place);
+    return {appointed.empty() ? names.front() : appointed};
   }
   std::string leader = world.leader();
   if (leader.empty()) {

@@ -1,5 +1,7 @@
 #include "sim/observer.h"
 
+#include "protocol/appointed/probe.h"
+
 #include <deque>
 #include <utility>
 
@@ -75,6 +77,8 @@ class ObservedProtocol final : public protocol::Protocol {
   [[nodiscard]] const model::Configuration& configuration() const override {
     return inner_->configuration();
   }
+  [[nodiscard]] const model::Configuration& deciders() const override { return inner_->deciders(); }
+  [[nodiscard]] bool answers_ahead() const override { return inner_->answers_ahead(); }
   [[nodiscard]] std::vector<model::Member> possible_members() const override {
     return inner_->possible_members();
   }
@@ -84,15 +88,10 @@ class ObservedProtocol final : public protocol::Protocol {
   [[nodiscard]] model::LogIndex trim_limit() const override { return inner_->trim_limit(); }
   [[nodiscard]] bool keeps_slots() const override { return inner_->keeps_slots(); }
   [[nodiscard]] bool lease_covers(base::Instant now) const override {
-    const bool covers = inner_->lease_covers(now);
-    if (covers) {
-      // A lease read is asked and answered at the same moment, at the commit index.
-      const protocol::RequestId id{(std::uint64_t{1} << 63) | ++group_.lease_reads};
-      group_.invariants->observe_read_asked(self_, id);
-      group_.invariants->observe_read_ready(self_, id, inner_->status().commit);
-      touch();
-    }
-    return covers;
+    return as_read(inner_->lease_covers(now));
+  }
+  [[nodiscard]] bool tail_lease_covers(base::Instant now) const override {
+    return as_read(inner_->tail_lease_covers(now));
   }
   [[nodiscard]] std::string describe(const protocol::TraceRecord& record) const override {
     return inner_->describe(record);
@@ -100,6 +99,17 @@ class ObservedProtocol final : public protocol::Protocol {
   void set_applied(model::LogIndex index) { applied_ = index; }
 
  private:
+  // A lease read is asked and answered at the same moment, at the commit index.
+  [[nodiscard]] bool as_read(bool is_leased) const {
+    if (is_leased) {
+      const protocol::RequestId id{(std::uint64_t{1} << 63) | ++group_.lease_reads};
+      group_.invariants->observe_read_asked(self_, id);
+      group_.invariants->observe_read_ready(self_, id, inner_->status().commit);
+      touch();
+    }
+    return is_leased;
+  }
+
   void touch() const {
     group_.dirty = true;
     observer_.moved_ = true;
@@ -178,6 +188,8 @@ class ObservedProtocol final : public protocol::Protocol {
       applied_ = std::max(applied_, installed->meta.index);
       group_.has_data.insert(self_);
       ++observer_.snapshots_installed_;
+    } else if (const auto* known = std::get_if<protocol::AppointmentKnown>(&event.body)) {
+      invariants.observe_appointment(*known->appointment);
     } else if (const auto* barrier = std::get_if<protocol::ReadBarrier>(&event.body)) {
       invariants.observe_read_asked(self_, barrier->id);
     } else if (const auto* applied = std::get_if<protocol::Applied>(&event.body)) {
@@ -247,16 +259,22 @@ class ObservedProtocol final : public protocol::Protocol {
   std::uint64_t resent_ = 0;  // as the instance said last
 };
 
+const protocol::EngineProbe& Observer::engine_of(model::ShardId shard) const {
+  static const protocol::EngineProbe kAppointed = protocol::appointed::probe();
+  return model::is_appointed(shard) ? kAppointed : engine_;
+}
+
 Observer::Group& Observer::group(model::ShardId shard) {
   const auto known = groups_.find(shard);
   return known != groups_.end()
              ? known->second
-             : groups_.emplace(shard, Group{engine_.make_invariants(settings_)}).first->second;
+             : groups_.emplace(shard, Group{engine_of(shard).make_invariants(settings_)})
+                   .first->second;
 }
 
 store::ProtocolFactory Observer::factory() {
   return [this](const store::ProtocolParts& parts) -> std::unique_ptr<protocol::Protocol> {
-    std::unique_ptr<protocol::Protocol> inner = engine_.make(parts);
+    std::unique_ptr<protocol::Protocol> inner = engine_of(parts.shard).make(parts);
     Group& group = this->group(parts.shard);
     const bool was_deleted = group.closed.erase(parts.self) != 0;
     const bool was_never_durable =

@@ -99,6 +99,7 @@ class Observer {
     std::uint64_t lease_reads = 0;
     bool dirty = false;
   };
+  [[nodiscard]] const protocol::EngineProbe& engine_of(model::ShardId shard) const;
   [[nodiscard]] Group& group(model::ShardId shard);
 
   const protocol::EngineProbe& engine_;

@@ -48,6 +48,9 @@ std::optional<std::string> Pieces::look(const Observer::Piece& moved,
   if (!copy.has_value()) {
     return std::nullopt;
   }
+  if (model::is_appointed(moved.shard)) {
+    mark_appointed(moved, clocks);
+  }
   if (copy->serves) {
     const protocol::Protocol& protocol = *world_.observer().protocol(moved.node, moved.shard);
     const std::size_t voters = protocol.configuration().voters.size();
@@ -59,6 +62,20 @@ std::optional<std::string> Pieces::look(const Observer::Piece& moved,
   return watch_.look(*copy, [this, &clocks](model::ShardId shard, model::NodeId node) {
     return copy_at({shard, node}, clocks);
   });
+}
+
+void Pieces::mark_appointed(const Observer::Piece& moved, const Observer::Clocks& clocks) {
+  const protocol::Protocol& protocol = *world_.observer().protocol(moved.node, moved.shard);
+  const protocol::ProtocolStatus status = protocol.status();
+  if (status.parted_behind.has_value()) {
+    world_.mark("copy_parted");
+  }
+  if (status.role == protocol::Role::leader && protocol.deciders().voters.size() == 1) {
+    world_.mark("primary_alone");
+  }
+  if (protocol.tail_lease_covers(clocks(moved.node))) {
+    world_.mark("tail_leased");
+  }
 }
 
 // Voters are exchanged in one step: there are never fewer or more than there shall be.
@@ -268,6 +285,26 @@ std::string Pieces::leader(model::ShardId shard) {
     }
   }
   return best;
+}
+
+std::string Pieces::appointed(std::uint32_t database, std::size_t place) {
+  const std::vector<model::ShardId> shards = shards_of(database);
+  const model::Appointment* newest = nullptr;
+  for (const std::string& name : world_.names()) {
+    node::Node* node = world_.machine(name).node();
+    const model::ShardRecord* record =
+        node == nullptr || node->router() == nullptr || shards.empty()
+            ? nullptr
+            : node->router()->map().shard(shards.front());
+    if (record != nullptr && record->appointment &&
+        (newest == nullptr || record->appointment->serial > newest->serial)) {
+      newest = record->appointment.get();
+    }
+  }
+  if (newest == nullptr || place > newest->backups.size()) {
+    return {};
+  }
+  return world_.names()[(place == 0 ? newest->primary : newest->backups[place - 1]).value() - 1];
 }
 
 }  // namespace ostraka::sim

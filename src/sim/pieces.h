@@ -55,6 +55,9 @@ class Pieces {
   [[nodiscard]] bool is_moving(std::uint32_t database);
   // Empty when nobody leads it.
   [[nodiscard]] std::string leader(model::ShardId shard);
+  // Of the database's first shard, by the newest appointment that any node knows: the primary for
+  // place 0, then the backups in their order. Empty when there is none.
+  [[nodiscard]] std::string appointed(std::uint32_t database, std::size_t place);
 
   // How many copies its shards are to have.
   void expect(std::uint32_t database, std::uint32_t copies) { copies_[database] = copies; }
@@ -68,6 +71,7 @@ class Pieces {
   [[nodiscard]] std::optional<ShardWatch::Copy> copy_at(const Observer::Piece& piece,
                                                         const Observer::Clocks& clocks);
   [[nodiscard]] std::string unsettled(model::ShardId shard, std::uint32_t copies, bool at_rest);
+  void mark_appointed(const Observer::Piece& moved, const Observer::Clocks& clocks);
   // Each copy on a line of its own.
   [[nodiscard]] std::string picture_of(model::ShardId shard);
   [[nodiscard]] std::size_t copies_of(model::KeyspaceId keyspace, std::size_t otherwise);

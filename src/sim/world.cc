@@ -37,7 +37,7 @@ std::string definition_of(const KeyspaceSpec& spec) {
   for (const auto& [key, value] : spec.parameters) {
     text += ",\"" + key + "\":";
     if (key != "split_at") {
-      text += value;
+      text += key == "replication" || key == "mode" ? '"' + value + '"' : value;
       continue;
     }
     text += "[\"";

@@ -164,7 +164,12 @@ int KeyspaceChanges::run() {
   fmt::print("{} {}, {}, {} reads and writes a second\n\n", shards.size(),
              shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),
              number(answer, "operations"));
-  print_table(flat(shards), {"id", "range", "leader", "copies", "operations", "bytes"});
+  if (!shards.empty() && shards.front().contains("backups")) {
+    print_table(flat(shards),
+                {"id", "range", "leader", "backups", "copies", "operations", "bytes"});
+  } else {
+    print_table(flat(shards), {"id", "range", "leader", "copies", "operations", "bytes"});
+  }
   fmt::print("\n");
   print_troubles(answer);
   return code;

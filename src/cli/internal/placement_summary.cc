@@ -20,6 +20,7 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
   std::string text = fmt::format("shards: {}", number("shards"));
   for (const auto& [key, meaning] : {std::pair{"without_leader", "without leader"},
                                      {"under_replicated", "with too few copies"},
+                                     {"short_of_backups", "alone or short of backups"},
                                      {"copying", "being copied"}}) {
     if (number(key) != 0) {
       text += fmt::format(", {} {}", number(key), meaning);

@@ -8,6 +8,7 @@
 #include "kv/internal/merge.h"
 #include "kv/internal/split.h"
 #include "kv/internal/state_hash.h"
+#include "model/appointment.h"
 
 #include <algorithm>
 #include <memory>
@@ -275,7 +276,10 @@ base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::En
 
 base::Status Applier::apply_in_session(const codec::EntryHeader& header, SessionHead& head,
                                        codec::EntryReader& reader, model::LogIndex index) {
-  if (state_.options.bridges_gaps && header.first_serial.value() > head.last + 1) {
+  // What its owner has had answers for and is not here was lost in a takeover, and never comes.
+  if (header.first_serial.value() > head.last + 1 &&
+      (state_.options.bridges_gaps ||
+       (model::is_appointed(state_.shard) && header.first_serial <= header.acknowledged.next()))) {
     head.last = header.first_serial.value() - 1;
     head.floor = head.last;  // no replies are known there
   }

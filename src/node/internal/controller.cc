@@ -2,6 +2,7 @@
 
 #include "node/cluster.h"
 #include "node/internal/admin.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/keyspace_definition.h"
 #include "node/internal/mover.h"
 #include "node/internal/reported_bounds.h"
@@ -114,7 +115,8 @@ void Controller::work(const ReadDirectory& now) {
     return;
   }
   placement::Limits limits;
-  limits.split = true;
+  // Identifiers from there on mean something else.
+  limits.split = now.directory.next_shard.value() < model::kAppointedFirst.value() / 2;
   limits.merge = can_merge();
   if (is_electing()) {
     limits.transfers = 0;
@@ -172,7 +174,8 @@ void Controller::correct_holders(model::ShardRecord& shard, const ShardReport& r
   // newcomer. As founders such nodes could elect one of them.
   shard.founders.clear();
   std::erase_if(shard.holders, [&](const model::Holder& holder) {
-    return has_left(shard.id, holder.node, report);
+    // A primary that was deposed may go on reporting what it knew.
+    return has_left(shard.id, holder.node, report) && !is_member_of(shard, holder.node);
   });
   for (const ReportedCopy& copy : report.copies) {
     const model::Holder holder = holder_of(copy.node);

@@ -123,7 +123,8 @@ void CopyKeeper::follow(model::Directory read) {
   const std::vector<model::ShardId> silenced = std::exchange(going_, {});
   for (const model::ShardId shard : here) {
     // What was split off since this directory was read is not in it.
-    const bool is_known = shard != model::kHomeShard && shard < directory.next_shard &&
+    const bool is_known = shard != model::kHomeShard &&
+                          model::without_kind(shard) < directory.next_shard &&
                           !planted(base::PlantedBug::node_old_copies_stay);
     if (is_known && !given.contains(shard) && is_needed(shard, directory)) {
       waits_ = true;
@@ -263,7 +264,7 @@ void CopyKeeper::begin(const model::ShardRecord& record) {
     parts_.store.delete_piece(record.id);  // begun when that is done
     return;
   }
-  if (founds && record.founders.front() == parts_.self) {
+  if (founds && record.founders.front() == parts_.self && !record.appointment) {
     ask_to_lead(record.id);
   }
 }

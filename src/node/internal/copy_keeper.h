@@ -44,6 +44,7 @@ class CopyKeeper {
   [[nodiscard]] bool waits() const { return waits_; }
   // For a while after the start the copies take part in nothing until follow() has come.
   void listen(base::Instant now);
+  [[nodiscard]] bool is_deaf() const { return deaf_until_ != base::Instant::never(); }
   // A shard that was split off here: as its parent's leader this node asks to lead it, too.
   void on_split(model::ShardId shard, model::ShardId child);
   void stop();

@@ -52,6 +52,10 @@ Distribution::Distribution(const Parts& parts)
                .log = log_,
                .self = parts.self,
                .state = parts.state}),
+      appointments_({parts.executor, parts.store, directory_, log_, parts.self.node}),
+      parted_(
+          {parts.executor, parts.store, parts.wal, parts.files, directory_, log_, parts.self.node},
+          [this] { followed_ = 0; }),
       versions_(parts.store),
       histories_({parts.executor, parts.store, router_, directory_}),
       orders_(parts.executor, parts.store),
@@ -200,6 +204,8 @@ void Distribution::stop() {
   merger_.stop();
   requests_.stop();
   copies_.stop();
+  appointments_.stop();
+  parted_.stop();
   reports_.stop();
 }
 
@@ -216,6 +222,10 @@ void Distribution::look() {
     route();
   }
   histories_.tick();
+  if (!copies_.is_deaf()) {  // else each would think that its primary is gone
+    appointments_.tell_copies();
+    parted_.look_at(appointments_.shards());
+  }
   // A node that has just entered has an empty copy at first.
   if (router_.ready() && home->applied().value() != 0) {
     router_.trust_map();
@@ -301,6 +311,7 @@ void Distribution::route() {
   }
   routed_ = read->version;
   histories_.on_directory(read->directory);
+  appointments_.on_directory(read->directory);
   reports_.begin();
   reports_.keep_only(read->directory);
   expected_.clear();
@@ -338,7 +349,9 @@ void Distribution::follow() {
     reading_ = false;
     if (read.has_value()) {
       followed_ = read->version;
+      appointments_.on_directory(read->directory);
       copies_.follow(std::move(read->directory));
+      appointments_.tell_copies();
       reports_.on_change();
     }
   });

@@ -5,6 +5,7 @@
 // reactor. Ownership: Machinery; the parts that it is given outlive it.
 #pragma once
 
+#include "node/internal/appointments.h"
 #include "node/internal/controller.h"
 #include "node/internal/copy_answers.h"
 #include "node/internal/copy_keeper.h"
@@ -16,6 +17,7 @@
 #include "node/internal/keyspace_requests.h"
 #include "node/internal/merger.h"
 #include "node/internal/mover.h"
+#include "node/internal/parted_copies.h"
 #include "node/internal/piece_versions.h"
 #include "node/internal/repeat_guard.h"
 #include "node/internal/replica_shard.h"
@@ -41,6 +43,8 @@ class Distribution {
     port::Executor& executor;
     store::Store& store;
     port::Engine& engine;
+    port::LogStore& wal;
+    port::FileSystem& files;
     peer::Transport& transport;
     ProcessInfo& process;
     Log& log;
@@ -62,6 +66,7 @@ class Distribution {
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
   [[nodiscard]] ShardReports& reports() { return reports_; }
   [[nodiscard]] CutCounts& cut_counts() { return cut_counts_; }
+  [[nodiscard]] std::uint64_t lost_writes() const { return parted_.lost_writes(); }
   // Told whenever the router has got another map.
   std::function<void()> on_routed;
   // By what this node hears, whether it controls or not.
@@ -106,6 +111,8 @@ class Distribution {
   LocalDirectory local_;
   DirectoryAccess directory_;
   CopyKeeper copies_;
+  Appointments appointments_;
+  PartedCopies parted_;
   PieceVersions versions_;
   HistoryKeeper histories_;
   ShardOrders orders_;

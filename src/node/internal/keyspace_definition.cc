@@ -4,6 +4,7 @@
 #include "codec/past.h"
 #include "codec/position.h"
 #include "node/cluster.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/definition_fields.h"
 #include "node/internal/json_text.h"
 #include "node/internal/replication_definition.h"
@@ -95,7 +96,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   OSTRAKA_ASSIGN(record.split_bytes,
                  number_field(json, "split_bytes", record.split_bytes, 0, kAny));
   OSTRAKA_ASSIGN(record.split_ops, number_field(json, "split_ops", record.split_ops, 0, kAny));
-  return {};
+  return check_stays_whole(record);
 }
 
 base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& definition) {
@@ -181,6 +182,10 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   }
   record.partition = partition == "range" ? model::Partition::range : model::Partition::slots;
   record.spread = {"zone"};
+  if (model::is_appointed(record.replication)) {
+    record.split_bytes = 0;
+    record.split_ops = 0;
+  }
   OSTRAKA_TRY(read_policy(json, record));
   if (record.replication.kind == model::ReplicationKind::leaderless) {
     record.split_bytes = 0;
@@ -234,6 +239,9 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
                     .upper = i == definition.cuts.size() ? std::string() : definition.cuts[i]};
     shard.founders = founders[i];
     shard.holders = founders[i];
+    if (model::is_appointed(added.record.replication)) {
+      appoint_founders(added.record.replication, shard);
+    }
     added.shards.push_back(std::move(shard));
   }
   return added;

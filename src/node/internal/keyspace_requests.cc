@@ -1,6 +1,7 @@
 #include "node/internal/keyspace_requests.h"
 
 #include "node/cluster.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_view.h"
 #include "node/internal/node_view.h"
@@ -156,6 +157,11 @@ void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnRepl
                                                           definition->cuts.size() + 1);
   if (!founders.has_value()) {
     on_reply(std::unexpected(founders.error()));
+    return;
+  }
+  if (const base::Status enough = check_founders(definition->record, founders->front().size());
+      !enough.has_value()) {
+    on_reply(std::unexpected(enough.error()));
     return;
   }
   const NewKeyspace added = add_keyspace(now.directory, *definition, *founders);

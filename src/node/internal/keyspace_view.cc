@@ -3,6 +3,7 @@
 #include "codec/gate.h"
 #include "codec/position.h"
 #include "model/replication_names.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/keyspace_definition.h"
 #include "node/internal/mover_run.h"
 #include "node/internal/replication_promises.h"
@@ -139,7 +140,7 @@ std::vector<std::string> troubles_of(const placement::ShardPicture& shard,
   };
   if (shard.leader.is_none()) {
     troubles.push_back("no leader" + (silent.empty() ? "" : ": " + do_not(silent)));
-    if (silent.size() > voters / 2) {
+    if (silent.size() > voters / 2 && !model::is_appointed(shard.id)) {
       troubles.back() += "; start them, or see 'ostraka shard recover'";
     }
     return troubles;
@@ -199,6 +200,8 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
          {"troubles", seen == picture.shards.end()
                           ? std::vector<std::string>()
                           : troubles_of(*seen, keyspace, picture, name_of)}});
+    add_appointment(shard, name_of, shards.back());
+    add_troubles(shard, picture, name_of, shards.back()["troubles"]);
   }
   Json view = definition_of(keyspace);
   const Promises promises = promises_of(keyspace);

@@ -334,6 +334,8 @@ void Node::Impl::build_parts() {
       .executor = executor,
       .store = *parts.store,
       .engine = *parts.engine,
+      .wal = *parts.log,
+      .files = context_.environment.files,
       .transport = *parts.transport,
       .process = context_.environment.process,
       .log = context_.environment.log,

@@ -107,6 +107,10 @@ void copy_metrics(const NodeFacts& facts, MetricsText& out) {
         facts.shards.without_leader);
   gauge(out, "ostraka_shards_under_replicated", "Shards of the cluster with too few copies",
         facts.shards.under_replicated);
+  gauge(out, "ostraka_shards_short_of_backups", "Shards of the cluster that lack a backup or link",
+        facts.shards.short_of_backups);
+  counter(out, "ostraka_lost_writes_total", "Writes that this node took and a takeover has lost",
+          facts.shards.lost_writes);
   if (const auto& counts = facts.counts) {
     const replica::Counters* const replica = &counts->replica;
     counter(out, "ostraka_raft_resent_bytes_total", "Entry payload sent to a peer once more",

@@ -50,6 +50,8 @@ struct NodeFacts {
     // Of the whole cluster, as this node hears of it.
     std::uint64_t without_leader = 0;
     std::uint64_t under_replicated = 0;
+    std::uint64_t short_of_backups = 0;
+    std::uint64_t lost_writes = 0;  // answered here, since the start
   } shards;
   std::vector<peer::PeerConnectionStatus> peers;
   std::uint64_t free_disk_bytes = 0;

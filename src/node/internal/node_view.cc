@@ -1,5 +1,6 @@
 #include "node/internal/node_view.h"
 
+#include "node/internal/appointed_shards.h"
 #include "placement/overview.h"
 
 #include <fmt/format.h>
@@ -103,6 +104,7 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
           {"shards", overview.shards},
           {"without_leader", overview.without_leader},
           {"under_replicated", overview.under_replicated},
+          {"short_of_backups", short_of_backups(directory)},
           {"copying", overview.copying},
           {"uneven_percent",
            {{"copies", std::lround(100 * overview.evenness.copies)},
@@ -127,6 +129,13 @@ std::string need_of(const model::Member& member, const placement::Picture& pictu
     const auto left = std::ranges::count_if(shard.replicas, [&staying](const auto& copy) {
       return copy.voter && staying.contains(copy.node);
     });
+    if (votes_in(shard, member.id) && model::is_appointed(shard.id)) {
+      // Its copy may be the only one that counts, also while there are others.
+      return fmt::format(
+          "'{0}' has a copy of shard {1}, whose copies are appointed: 'ostraka node "
+          "remove {0}' moves its copies away first",
+          member.name, shard.id.value());
+    }
     if (votes_in(shard, member.id) && 2 * left <= voters) {
       return fmt::format(
           "without '{0}' shard {1} would have {2} of its {3} copies, which is no majority: "

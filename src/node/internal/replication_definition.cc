@@ -29,9 +29,9 @@ bool is_built(ReplicationKind kind) {
       // consensus
       true,
       // primary-backup
-      false,
+      true,
       // chain
-      false,
+      true,
       // leaderless
       false,
   };

@@ -1,6 +1,7 @@
 #include "node/internal/reporting.h"
 
 #include "node/cluster.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/home_dump.h"
 #include "node/internal/peer_watch.h"
 
@@ -188,6 +189,8 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     const placement::Overview overview = node_.parts.distribution->overview();
     facts.shards.without_leader = overview.without_leader;
     facts.shards.under_replicated = overview.under_replicated;
+    facts.shards.short_of_backups = short_of_backups(node_.parts.router()->map().directory());
+    facts.shards.lost_writes = node_.parts.distribution->lost_writes();
   }
   add_metrics(facts, out);
   node_.environment.process.append_metrics(out);

@@ -2,6 +2,7 @@
 
 #include "model/cluster_version.h"
 #include "node/internal/admin.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 #include "node/internal/lost_shards.h"
@@ -67,6 +68,10 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
       on_reply(base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id)));
       return;
     }
+    if (model::is_appointed(at->id)) {
+      on_reply(not_for_appointed(at->id, "recovered by force"));
+      return;
+    }
     if (!at->leader.is_none()) {
       on_reply(base::fail(base::ErrorCode::invalid_argument,
                           fmt::format("shard {} has a leader and needs no recovery", id)));
@@ -77,8 +82,9 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
     const auto at = std::ranges::find(picture.shards, shard.id, &ShardPicture::id);
     const bool is_meant =
         named.empty() || std::ranges::find(named, shard.id.value()) != named.end();
-    if (is_meant && search->shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
-        at != picture.shards.end() && at->leader.is_none()) {
+    if (is_meant && !shard.appointment && search->shards.size() < kShardsMax &&
+        !is_recovered(now.directory, shard.id) && at != picture.shards.end() &&
+        at->leader.is_none()) {
       search->shards.push_back(shard);
     }
   }

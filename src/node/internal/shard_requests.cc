@@ -1,5 +1,6 @@
 // The requests about single shards.
 #include "codec/position.h"
+#include "node/internal/appointed_shards.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_requests.h"
@@ -65,6 +66,7 @@ void KeyspaceRequests::list_shards(const std::string& /*body*/, ReadDirectory no
                     {"hot_key", is_hot ? Json(printable(leader->hot_keys.at(shard.id))) : Json()},
                     {"pinned", ShardOrders::is_pinned(now.directory, shard.id)},
                     {"doing", doing(shard.id, now.directory)}});
+    add_appointment(shard, [this](model::NodeId node) { return name_of(node); }, list.back());
   }
   on_reply(to_text(Json{{"shards", std::move(list)}}));
 }
@@ -84,6 +86,10 @@ void KeyspaceRequests::split(const std::string& body, ReadDirectory now, OnReply
       now.directory.shards, model::ShardId(id->get<std::uint64_t>()), &model::ShardRecord::id);
   if (parent == now.directory.shards.end() || parent->expected || parent->merged) {
     refuse(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
+    return;
+  }
+  if (parent->appointment) {
+    on_reply(not_for_appointed(parent->id, "split"));
     return;
   }
   std::string position;
@@ -167,6 +173,10 @@ void KeyspaceRequests::merge(const std::string& body, ReadDirectory now, OnReply
       can.has_value() ? parts_.merger.neighbour(body, now.directory) : std::unexpected(can.error());
   if (!right.has_value()) {
     on_reply(std::unexpected(right.error()));
+    return;
+  }
+  if (model::is_appointed(*right)) {
+    on_reply(not_for_appointed(*right, "merged"));
     return;
   }
   if (base::Status still = check_gates(now.directory, *right, /*merges=*/true);

@@ -76,7 +76,12 @@ bool Policy::prefers(const Place& place) const {
   return leading.empty() || std::ranges::binary_search(leading, &place);
 }
 
-std::size_t voters_of(std::size_t count) { return count >= 5 ? 5 : count >= 3 ? 3 : count > 0; }
+std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) {
+  if (model::is_appointed(keyspace.replication)) {
+    return std::min<std::size_t>(count, 5);
+  }
+  return count >= 5 ? 5 : count >= 3 ? 3 : count > 0;
+}
 
 Misplacement joining(const Policy& policy, std::span<Place* const> copies, const Place& more) {
   Misplacement sum = 0;
@@ -161,7 +166,7 @@ void Cluster::add_domains(const std::string& label) {
 
 void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
   Policy policy{.keyspace = &keyspace,
-                .voters = voters_of(std::max<std::size_t>(keyspace.replicas, 1))};
+                .voters = voters_of(std::max<std::size_t>(keyspace.replicas, 1), keyspace)};
   policy.labels.push_back(0);
   for (const std::string& label : keyspace.spread) {
     const auto found =
@@ -247,7 +252,7 @@ Places Cluster::best_spread(const Policy& policy, std::size_t count) {
 
 Misplacement Cluster::lowest_misplacement(Policy& policy) {
   if (!policy.lowest) {
-    const std::size_t count = voters_of(std::min(policy.voters, staying_));
+    const std::size_t count = voters_of(std::min(policy.voters, staying_), *policy.keyspace);
     policy.lowest = misplacement(policy, best_spread(policy, count));
   }
   return *policy.lowest;

@@ -67,7 +67,7 @@ using Misplacement = std::int32_t;
 // What a keyspace wants.
 struct Policy {
   const model::KeyspaceRecord* keyspace = nullptr;
-  std::size_t voters = 1;                   // 1, 3 or 5
+  std::size_t voters = 1;                   // 1, 3 or 5; where they are appointed also 2 or 4
   std::vector<std::size_t> labels = {};     // by Place::domains; the first is the host
   std::vector<const Place*> leading = {};   // sorted: where leaders are preferred; empty: anywhere
   std::optional<Misplacement> lowest = {};  // Cluster::lowest_misplacement()
@@ -76,7 +76,7 @@ struct Policy {
 };
 
 // Largest of 1, 3 and 5 that is not above `count`; 0 for 0.
-[[nodiscard]] std::size_t voters_of(std::size_t count);
+[[nodiscard]] std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace);
 
 [[nodiscard]] Misplacement misplacement(const Policy& policy, std::span<Place* const> copies);
 // What one more adds to it; below zero when that one brings a preferred leader.

@@ -124,8 +124,8 @@ std::optional<Verdict> Judge::verdict_on(const CopyMove& move) {
   return verdict;
 }
 
-// Never an even number. Where nodes are missing, the shard keeps as many as it has: a dead voter
-// that nobody replaces may come back.
+// Under consensus never an even number. Where nodes are missing, the shard keeps as many as it has:
+// a dead voter that nobody replaces may come back.
 std::size_t Judge::voters_wanted() const {
   const std::size_t now = voters_.size();
   if (now >= policy_->voters) {
@@ -133,8 +133,8 @@ std::size_t Judge::voters_wanted() const {
   }
   const auto drained = static_cast<std::size_t>(
       std::ranges::count_if(voters_, [](const Place* place) { return place->node->draining; }));
-  const std::size_t possible = voters_of(std::min(policy_->voters, cluster_.staying() + drained));
-  return std::max(possible, now % 2 == 1 ? now : now - 1);
+  const std::size_t possible = std::min(policy_->voters, cluster_.staying() + drained);
+  return voters_of(std::max(possible, now), *policy_->keyspace);
 }
 
 std::size_t Judge::staying() const {

@@ -132,17 +132,18 @@ void LeaderWork::count_space() {
     quorum_full_ = false;
     return;
   }
-  const model::Configuration& now = env_.protocol.configuration();
+  const model::Configuration& now = env_.protocol.deciders();
   quorum_full_ = !has_space(now.voters, status, {}) ||
                  (now.is_joint() && !has_space(now.voters_outgoing, status, {}));
 }
 
 model::NodeId LeaderWork::heir(model::LogIndex above) const {
   const protocol::ProtocolStatus status = env_.protocol.status();
-  const model::Configuration& now = env_.protocol.configuration();
+  const model::Configuration& now = env_.protocol.deciders();
   model::NodeId best;
   model::LogIndex best_match;
-  if (!has_space(now.voters, status, above)) {
+  // An appointed heir needs no majority: it may go on without this node, or with another one.
+  if (!model::is_appointed(env_.shard) && !has_space(now.voters, status, above)) {
     return best;
   }
   for (const protocol::PeerStatus& peer : status.peers) {
@@ -168,7 +169,7 @@ void LeaderWork::ask_clocks() {
   request.ticket = clock_ticket_;
   frame_.clear();
   encode(request, frame_);
-  const model::Configuration& configuration = env_.protocol.configuration();
+  const model::Configuration& configuration = env_.protocol.deciders();
   for (const std::vector<model::Member>* voters :
        {&configuration.voters, &configuration.voters_outgoing}) {
     for (const model::Member& member : *voters) {
@@ -193,7 +194,7 @@ void LeaderWork::on_clock_reply(model::NodeId from, const ReadIndexReply& reply)
 // majority: log time would begin behind and then step over deadlines counted from it. So while they
 // could still change much, they are waited for.
 void LeaderWork::count_clocks() {
-  const model::Configuration& configuration = env_.protocol.configuration();
+  const model::Configuration& configuration = env_.protocol.deciders();
   const ClockSample sample = env_.driver.sample_clocks();
   clocks_[env_.self] = sample.wall;
   std::optional<WallRange> majority = majority_of(configuration.voters);
@@ -219,7 +220,7 @@ void LeaderWork::count_clocks() {
 }
 
 bool LeaderWork::has_everybody() const {
-  const model::Configuration& now = env_.protocol.configuration();
+  const model::Configuration& now = env_.protocol.deciders();
   const auto known = [this](const model::Member& member) { return clocks_.contains(member.id); };
   return std::ranges::all_of(now.voters, known) && std::ranges::all_of(now.voters_outgoing, known);
 }

@@ -1,6 +1,7 @@
 #include "replica/internal/reads.h"
 
 #include "base/planted_bug.h"
+#include "replica/internal/appointed_commands.h"
 
 #include <algorithm>
 #include <utility>
@@ -26,8 +27,7 @@ Reads::Reads(const Environment& environment)
 
 void Reads::linearizable(Read& read) {
   if (!env_.driver.leads()) {
-    read.complete(base::fail(env_.driver.leader().is_none() ? base::ErrorCode::no_leader
-                                                            : base::ErrorCode::not_leader));
+    at_tail(read);
     return;
   }
   if (!admit(read)) {
@@ -41,6 +41,18 @@ void Reads::linearizable(Read& read) {
   ++env_.counters.barrier_reads;
   gathering_.reads.push_back(&read);
   issue_later_.post_end_of_turn();
+}
+
+void Reads::at_tail(Read& read) {
+  const ClockSample sample = env_.driver.sample_clocks();
+  if (!env_.protocol.tail_lease_covers(env_.protocol_clock.at(sample.now)) ||
+      env_.driver.trusted_from(sample) > sample.now || needs_leader(read.command.view())) {
+    read.complete(base::fail(env_.driver.leader().is_none() ? base::ErrorCode::no_leader
+                                                            : base::ErrorCode::not_leader));
+  } else if (admit(read)) {
+    ++env_.counters.lease_reads;
+    wait_or_serve(read, env_.protocol.commit_index());
+  }
 }
 
 void Reads::by_node_leases(Read& read) {

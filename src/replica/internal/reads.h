@@ -88,6 +88,8 @@ class Reads final : private kv::ReadClock {
     [[nodiscard]] bool empty() const { return reads.empty() && remotes.empty(); }
   };
 
+  // Of those that do not lead, only the tail of a chain answers.
+  void at_tail(Read& read);
   [[nodiscard]] bool is_leased();
   [[nodiscard]] bool needs_nobody() const;
   [[nodiscard]] bool admit(Read& read);

@@ -50,6 +50,9 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   if (effects.configuration != nullptr) {
     parts_.host.on_members(parts_.shard);
   }
+  if (effects.appointment != nullptr) {
+    housekeeping_.appointer->on_wanted(parts_.shard, effects.appointment);
+  }
   if (role_changed) {
     if (led) {
       intake_.end_leadership(base::ErrorCode::not_leader);

@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
 #include "model/shard.h"
+#include "replica/internal/appointed_commands.h"
 #include "replica/membership_target.h"
 #include "replica/node_promises.h"
 
@@ -54,6 +55,9 @@ Replica::Impl::Impl(Parts parts, const Options& options)
              *parts_.state_machine, intake_, clock_, peer_clocks_, options_}) {
   if (parts_.shard == model::kHomeShard) {
     options_.sleep_after.reset();  // all nodes look into it all the time
+  }
+  if (model::is_appointed(parts_.shard)) {
+    options_.sleep_after.reset();  // the leases of nodes stand on majorities
   }
   durability_.hard_state = parts_.hard_state;
   durability_.apply_upto = parts_.state_machine->applied();
@@ -333,7 +337,9 @@ base::Result<model::LogIndex> Replica::Impl::propose(const base::Buffer& payload
     return base::fail(base::ErrorCode::not_leader, "the replica does not take proposals now");
   }
   proposing_ = {next_request(), &payload, {}, {}};
-  feed(protocol::Propose{proposing_.id, static_cast<std::uint32_t>(payload.size())});
+  const bool is_guarded = model::is_appointed(parts_.shard) && parts_.protocol->answers_ahead() &&
+                          must_not_be_lost(payload.view());
+  feed(protocol::Propose{proposing_.id, static_cast<std::uint32_t>(payload.size()), is_guarded});
   const Proposing answer = std::exchange(proposing_, {});
   if (answer.failed.has_value()) {
     return base::fail(*answer.failed, "proposal");

@@ -46,6 +46,7 @@ class Replica::Impl final : public Driver,
 
   void start();
   void set_sessions(SessionListener* sessions);
+  void set_appointer(Appointer& appointer) { housekeeping_.appointer = &appointer; }
   void stop();
   // Why a proposal of these commands cannot be accepted now, if so. `into_reserve`: it may go into
   // the reserve of a full disk when all of them only remove.
@@ -284,6 +285,7 @@ class Replica::Impl final : public Driver,
   // What is off the path of a command: who asked for what, timers, the configuration last told.
   struct Housekeeping {
     SessionListener* sessions = nullptr;
+    Appointer* appointer = nullptr;
     std::uint64_t last_request = 0;
     base::Instant last_now;
     model::LogIndex told_applied;  // by the last Applied event

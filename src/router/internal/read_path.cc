@@ -13,6 +13,8 @@ namespace {
 constexpr std::size_t kReadHeaderBytes = 20;  // id and length of one in a frame, at most
 // A copy that says nothing for so long is not waited for: the leader is asked.
 constexpr base::Duration kCopyPatience = base::Duration::milliseconds(100);
+// A tail that has refused a read is left alone for so long: the chain is being mended.
+constexpr base::Duration kTailPause = base::Duration::milliseconds(500);
 
 // Another try, here or elsewhere, may succeed.
 bool may_ask_again(base::ErrorCode code) {
@@ -62,7 +64,7 @@ void ReadPath::start(ReadSlot& slot) {
   }
   if (kind != ConsistencyKind::linearizable && !slot.redirected) {
     ask_replica(slot, kind_of(kind));
-  } else if (context_.shard.leads() && queue_.empty()) {
+  } else if (context_.shard.leads() && queue_.empty() && tail_.is_none()) {
     ask_replica(slot, replica::ReadKind::linearizable);
   } else {
     queue(slot);
@@ -87,6 +89,25 @@ void ReadPath::set_spread(std::optional<base::ChoicePolicy> policy,
   }
   if (spread_ != nullptr) {
     spread_->set_replicas(std::move(replicas));
+  }
+}
+
+void ReadPath::set_tail(model::NodeId tail) {
+  if (std::exchange(tail_, tail) != tail && !active_.empty()) {
+    context_.request_flush();
+  }
+}
+
+Target ReadPath::target_at(base::Instant now) const {
+  if (tail_.is_none() || now < tail_again_at_) {
+    return context_.target();
+  }
+  return {.node = tail_, .here = tail_ == context_.options.self};
+}
+
+void ReadPath::avoid_tail() {
+  if (!tail_.is_none() && target_.node == tail_) {
+    tail_again_at_ = context_.executor.now() + kTailPause;
   }
 }
 
@@ -180,6 +201,10 @@ void ReadPath::give_back(const std::function<bool(const ReadSlot&)>& is_over) {
 }
 
 void ReadPath::on_lost(model::NodeId node) {
+  if (node == tail_) {
+    avoid_tail();
+    context_.request_flush();
+  }
   if (spread_ != nullptr) {
     give_back([node](const ReadSlot& slot) { return slot.asked == node; });
   }
@@ -203,6 +228,7 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
       end(slot, results);
       return;
     }
+    avoid_tail();
     slot.redirected = true;
     queue(slot);
     if (results.error().code != base::ErrorCode::too_stale) {
@@ -230,7 +256,7 @@ void ReadPath::end(ReadSlot& slot, const base::Result<base::ByteView>& results) 
 }
 
 void ReadPath::flush(base::Instant now) {
-  const Target target = context_.target();
+  const Target target = target_at(now);
   if (target != target_) {
     target_ = target;
     restart();
@@ -261,6 +287,7 @@ void ReadPath::flush(base::Instant now) {
 void ReadPath::send_queued(base::Instant now, model::NodeId leader) {
   while (!queue_.empty()) {
     if (!send_batch(leader)) {
+      avoid_tail();
       context_.shard.seek_leader();
       retry_at_ = now + context_.options.retry_interval;
       return;

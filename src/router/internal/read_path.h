@@ -54,6 +54,8 @@ class ReadPath {
   // Reads that any copy may answer are spread over these. Without one they go to the copy here.
   void set_spread(std::optional<base::ChoicePolicy> policy,
                   std::vector<base::ReplicaWeight> replicas);
+  // Linearizable reads go to the tail of a chain while it answers them; none: to the leader.
+  void set_tail(model::NodeId tail);
   void abandon(ClientSession& session);
   void flush(base::Instant now);
   void tick(base::Instant now);
@@ -69,6 +71,8 @@ class ReadPath {
  private:
   friend struct ReadSlot;
   void on_answer(ReadSlot& slot, const base::Result<base::ByteView>& results);
+  [[nodiscard]] Target target_at(base::Instant now) const;
+  void avoid_tail();
   void start(ReadSlot& slot);
   void ask_replica(ReadSlot& slot, replica::ReadKind kind);
   void queue(ReadSlot& slot);
@@ -94,6 +98,8 @@ class ReadPath {
   std::deque<ReadSlot*> queue_;  // for the leader
   SlotRing<ReadSlot*> sent_;     // null: answered or given up
   Target target_;
+  model::NodeId tail_;
+  base::Instant tail_again_at_;
   base::Instant retry_at_;
   base::Instant earliest_deadline_ = base::Instant::never();
   std::vector<ReadSlot*> batch_;

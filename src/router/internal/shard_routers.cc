@@ -163,6 +163,8 @@ void ShardRouters::spread_reads(model::ShardId shard, NodeRouter& router) const 
     }
   }
   router.spread_reads(policy, std::move(replicas));
+  router.read_at(record != nullptr && record->appointment ? record->appointment->tail()
+                                                          : model::NodeId{});
 }
 
 void ShardRouters::set_map(const ShardMap& before, const ShardMap& now) {

@@ -218,12 +218,16 @@ void SnapshotSender::start(const Wanted& wanted) {
   }
   kv::StateMachine& state = replica->state_machine();
   const model::Term term = replica->protocol().status().term;
+  // The log of a shard that is appointed has no configurations.
+  const model::Configuration* const members = model::is_appointed(wanted.shard)
+                                                  ? &replica->protocol().configuration()
+                                                  : state.configuration().get();
   // Whoever asked may not lead yet: an engine can bring its followers up before it serves. The
   // engine of the store must hold what is announced.
   if (term != wanted.term || replica->write_out() != state.applied() ||
       state.applied() < wanted.request.at_least || state.configuration() == nullptr ||
       (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
-      (state.bounds().has_value() && !has(*state.configuration(), wanted.request.to))) {
+      (state.bounds().has_value() && !has(*members, wanted.request.to))) {
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
     }
@@ -238,7 +242,7 @@ void SnapshotSender::start(const Wanted& wanted) {
   // All of one moment: between two applies.
   transfer->meta = {state.applied(), state.applied_term(), state.configuration()};
   transfer->bounds = state.bounds();
-  const std::vector<model::Member>& learners = state.configuration()->learners;
+  const std::vector<model::Member>& learners = members->learners;
   transfer->is_paced =
       state.bounds().has_value() && context_.options().copy_bytes_per_second != 0 &&
       std::ranges::find(learners, transfer->to, &model::Member::id) != learners.end();

@@ -55,7 +55,10 @@ Store::Impl::Impl(Environment environment, Options options)
       merged_timer_(environment_.executor.make_timer([this] { keep_merged(); })) {
   canvassing_ = protocol::find_engine(options_.protocol_engine)->canvassing;
   if (!options_.protocol_factory) {
-    options_.protocol_factory = protocol::find_engine(options_.protocol_engine)->make;
+    options_.protocol_factory =
+        [make = protocol::find_engine(options_.protocol_engine)->make](const ProtocolParts& parts) {
+          return model::is_appointed(parts.shard) ? protocol::make_appointed(parts) : make(parts);
+        };
   }
 }
 
@@ -131,7 +134,8 @@ void Store::Impl::open_born() {
 bool Store::Impl::must_abstain(const replica::Replica& copy,
                                const peer::ReceivedMessage& received) {
   return std::ranges::find(canvassing_, received.message.kind) != canvassing_.end() &&
-         pieces_.contains(received.shard) && copy.protocol().configuration().voters.empty() &&
+         !model::is_appointed(received.shard) && pieces_.contains(received.shard) &&
+         copy.protocol().configuration().voters.empty() &&
          kv::had_copy(environment_.engine, received.shard).value_or(true);
 }
 
@@ -267,7 +271,8 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   // Without a term nobody was ever promised anything. After a crash a child has one in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
   const bool is_new = state_options.learns_bounds && !was_here;
-  const bool keeps_slots = protocol::find_engine(options_.protocol_engine)->keeps_slots;
+  const bool keeps_slots =
+      !model::is_appointed(shard) && protocol::find_engine(options_.protocol_engine)->keeps_slots;
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), initial, keeps_slots, bounds));
   std::vector<model::ShardId> children;
   if (state_options.learns_bounds) {

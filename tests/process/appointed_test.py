@@ -1,0 +1,108 @@
+"""Keyspaces with a primary and backups, and with a chain, on three real nodes, while a client
+writes: primary, backup, head, middle and tail are killed, and no answered write is lost."""
+
+import sys
+
+from harness import Cluster, RedisError, wait_until
+from shards_test import REFUSED, Writer, ostraka, shards
+
+# Keyspace: its database, and how many nodes are named when it is whole.
+KEYSPACES = {"safe": (21, 2), "audit": (22, 2), "feed": (23, 3), "fast": (24, 2)}
+
+
+def create(node, name, *flags):
+    ostraka(node, "keyspace", "create", name, "--db", str(KEYSPACES[name][0]), "--partition",
+            "range", "--replication", *flags)
+
+
+def named(node, keyspace):
+    """The primary, then the backups in their order."""
+    rows = shards(node, keyspace)
+    return [rows[0]["primary"], *rows[0]["backups"]] if rows else []
+
+
+def wait_until_named(node, keyspace):
+    def whole():
+        names = named(node, keyspace)
+        return names if len(names) == KEYSPACES[keyspace][1] else None
+    return wait_until(whole, 60, f"{keyspace} has its backups")
+
+
+def check_written(node, writer):
+    with node.client() as client:
+        client.call("SELECT", writer.database)
+        found = client.pipeline([("GET", key) for key in writer.written])
+    assert found == [value.encode() for value in writer.written.values()], "a write is lost"
+
+
+def kill_while_writing(cluster, keyspace, place, while_dead=lambda node, dead: None):
+    victim = cluster.node(wait_until_named(cluster.nodes[0], keyspace)[place])
+    others = [node for node in cluster.nodes if node is not victim]
+    with Writer(others, KEYSPACES[keyspace][0]) as writer:
+        writer.wait_for_progress(10)
+        victim.kill()
+        wait_until(lambda: victim.name not in (named(others[0], keyspace) or [victim.name]), 60,
+                   f"{keyspace} goes on without {victim.name}")
+        writer.wait_for_progress(10)
+        while_dead(others[0], victim)
+    check_written(others[0], writer)
+    victim.start()
+    cluster.wait_until_whole()
+
+
+def check_alone(node, dead):
+    assert "alone: new writes are on" in ostraka(node, "keyspace", "show", "audit")
+    assert "alone" in ostraka(node, "shard", "list")
+    assert "alone or short of backups" in ostraka(node, "status")
+    wait_until(lambda: "\nostraka_shards_short_of_backups 0" not in node.get("/metrics")[1], 20,
+               f"the metrics miss {dead.name}")
+
+
+def check_no_service_without_backup(cluster):
+    ostraka(cluster.nodes[0], "keyspace", "create", "pair", "--db", "25", "--partition", "range",
+            "--replication", "primary-backup", "--replicas", "2")
+    primary, backup = (cluster.node(name) for name in named(cluster.nodes[0], "pair"))
+    with Writer([primary], 25) as writer:
+        writer.wait_for_progress(10)
+    backup.kill()
+    cluster.wait_for_leader(other_than=backup.name)
+    wait_until(lambda: "no service until" in ostraka(primary, "keyspace", "show", "pair"), 60,
+               "it says that it waits")
+    with primary.client(timeout=60) as client:
+        client.call("SELECT", 25)
+        try:
+            client.call("SET", "alone", 1)
+            raise AssertionError("a write is answered that only one node has")
+        except RedisError as error:
+            print(f"  {error}")
+    backup.start()
+    cluster.wait_until_whole()
+    with Writer([primary], 25) as later:
+        later.wait_for_progress(10)
+    check_written(backup, writer)
+
+
+def main():
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        first = cluster.nodes[0]
+        cluster.wait_for_leader()
+        create(first, "safe", "primary-backup", "--replicas", "3", "--sync", "1")
+        create(first, "audit", "primary-backup", "--mode", "availability", "--alone-after", "300ms")
+        create(first, "feed", "chain")
+        create(first, "fast", "primary-backup", "--mode", "performance")
+        number = str(shards(first, "feed")[0]["id"])
+        assert "with consensus are split" in ostraka(first, "shard", "split", number, "--at", "m",
+                                                     code=REFUSED)
+        for place in (0, 1):
+            kill_while_writing(cluster, "safe", place)
+            kill_while_writing(cluster, "audit", place, check_alone)
+        for place in (0, 1, 2):
+            kill_while_writing(cluster, "feed", place)
+        kill_while_writing(cluster, "fast", 1)
+        check_no_service_without_backup(cluster)
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
