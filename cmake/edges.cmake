@@ -77,6 +77,7 @@ ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
 
 # Layer 4: routing, client library, gateways
 ostraka_edges(router 4a base model port codec protocol/core replica store peer kv)
+ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring peer router)
 ostraka_edges(client 4a base model port codec)
 ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/memory)
@@ -85,12 +86,13 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 # Layer 5: composition
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router client gateway/memory
-              gateway/resp gateway/http)
+              gateway/resp gateway/http leaderless)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
-              versioned kv replica store router client gateway/resp gateway/http node lab/core)
+              versioned kv replica store router client gateway/resp gateway/http node lab/core
+              leaderless)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
               engine_rocksdb script node)
 ostraka_edges(bench 5b base model port codec net tls)

@@ -111,6 +111,12 @@ class Creation {
     parts.front().keyspace.history_ms = home_history_ms;
     OSTRAKA_ASSIGN(auto keyspaces, source_.keyspaces(moment));
     for (model::KeyspaceRecord& keyspace : keyspaces) {
+      if (is_left_out(keyspace) && moment != 0) {
+        watcher_.tell(
+            fmt::format("warning: keyspace {} (database {}) is leaderless, and NOT in "
+                        "this backup",
+                        keyspace.name, keyspace.database));
+      }
       if (has_the_keys(keyspace)) {
         parts.push_back({.keyspace = std::move(keyspace)});
       }

@@ -28,9 +28,14 @@ inline constexpr std::size_t kRowKinds =
   return kind == codec::RowKind::record || kind == codec::RowKind::element;
 }
 
-// Whether clients use this keyspace, and not its database in the home shard.
+// It has no moment at which it could be read, and is in no backup.
+[[nodiscard]] inline bool is_left_out(const model::KeyspaceRecord& keyspace) {
+  return keyspace.replication.kind == model::ReplicationKind::leaderless;
+}
+
+// Whether clients use this keyspace, and not its database in the home shard, and a backup has it.
 [[nodiscard]] inline bool has_the_keys(const model::KeyspaceRecord& keyspace) {
-  return keyspace.phase != model::CutPhase::filling &&
+  return !is_left_out(keyspace) && keyspace.phase != model::CutPhase::filling &&
          keyspace.phase != model::CutPhase::taking_over;
 }
 

@@ -73,6 +73,12 @@
   X(kv, lower_bound_only, "asks only whether a key lies behind the beginning of its shard")        \
   X(kv, done_again_behind_split, "a shard that was split does again what is sent again")           \
   X(kv, given_not_pending, "forgets what a consumer of a group was given")                         \
+  X(leaderless, repair_after_reply, "a read answers before the copies have what it shows")         \
+  X(leaderless, old_owners_only, "new owners take over without waiting for writes or data")        \
+  X(leaderless, ack_before_durable, "a copy answers before a record is on its disk")               \
+  X(leaderless, actor_reused, "a node that may have lost its writes goes on as the same actor")    \
+  X(leaderless, prunes_in_repair, "a merge forgets actors, and takes their writes for seen")       \
+  X(leaderless, collects_early, "tombstones go after a time, whoever has missed them")             \
   X(kv, decided_twice, "commits a transaction that somebody has aborted")                          \
   X(kv, claims_lost_in_split, "what transactions have staged stays behind when its key moves")     \
   X(kv, reads_past_staged, "reads a key whose transaction may have committed elsewhere")           \

@@ -48,6 +48,7 @@ ostraka_module(
     resp_writer.h
     result_value.h
     score.h
+    siblings.h
     script_stop.h
     stream.h
     time_text.h

@@ -161,6 +161,9 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   if (version >= kKeyspaceWithReplication) {
     read_replication(in, record.replication);
   }
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    record.ring = in.raw(in.remaining());
+  }
 }
 
 void read_shard(base::Reader& in, model::ShardRecord& record) {
@@ -266,6 +269,9 @@ std::string encode(const model::KeyspaceRecord& record) {
   }
   if (version >= kKeyspaceWithReplication) {
     write_replication(record.replication, writer);
+  }
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    writer.raw(record.ring);
   }
   return out;
 }

@@ -24,6 +24,8 @@ namespace ostraka::codec {
 inline constexpr std::size_t kPeerFrameHeaderBytes = 24;
 // Types 1 to this one are peer::FrameType: what runs above a session.
 inline constexpr std::uint8_t kPeerApplicationFrameMax = 18;
+// So is this one.
+inline constexpr std::uint8_t kPeerLeaderlessFrame = 239;
 
 // The session's own frames. Numbers are on the wire: never re-used.
 enum class SessionFrame : std::uint8_t {

@@ -1,5 +1,7 @@
 #include "codec/position.h"
 
+#include "base/hash.h"
+
 #include <array>
 
 namespace ostraka::codec {
@@ -64,6 +66,11 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
     const std::uint16_t slot = slot_of(key);
     out.push_back(static_cast<char>(slot >> 8));
     out.push_back(static_cast<char>(slot & 0xffU));
+  } else if (partition == model::Partition::ring) [[unlikely]] {
+    const std::uint64_t hash = base::hash64(key);
+    for (std::size_t i = 1; i <= kRingHashBytes; ++i) {
+      out.push_back(static_cast<char>(hash >> (64 - 8 * i)));
+    }
   }
   out.append(key);
 }
@@ -84,6 +91,8 @@ bool stay_together(model::Partition partition, base::ByteView a, base::ByteView 
       return slot_of(a) == slot_of(b);
     case model::Partition::range:
       return a == b || (!leading_tag(a).empty() && leading_tag(a) == leading_tag(b));
+    case model::Partition::ring:
+      return a == b;
   }
   return false;
 }

@@ -13,6 +13,8 @@ namespace ostraka::codec {
 
 inline constexpr std::uint32_t kSlots = 16'384;
 inline constexpr std::size_t kSlotBytes = 2;
+// On a ring a position is so many of the highest bytes of base::hash64(key), and then the key.
+inline constexpr std::size_t kRingHashBytes = 7;
 
 // What is between the first '{' and the first '}' behind it, when that is not empty; else the whole
 // key. Keys with the same tag are never separated.
@@ -26,7 +28,9 @@ void append_position(std::string& out, model::Partition partition, base::ByteVie
 [[nodiscard]] std::string slot_begin(std::uint32_t slot);
 // The key at a position. Requires a position of that partition.
 [[nodiscard]] inline base::ByteView key_at(model::Partition partition, base::ByteView position) {
-  return partition == model::Partition::slots ? position.substr(kSlotBytes) : position;
+  return partition == model::Partition::slots  ? position.substr(kSlotBytes)
+         : partition == model::Partition::ring ? position.substr(kRingHashBytes)
+                                               : position;
 }
 
 // Whether a write to both keys is atomic wherever the keyspace is cut: the same slot; of `range`

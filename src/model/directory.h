@@ -55,6 +55,7 @@ struct KeyspaceRecord {
   CutPhase phase = CutPhase::serving;
   std::string progress = {};  // of that phase, as the controller writes it
   Replication replication = {};
+  std::string ring = {};  // of a leaderless one: who has what (leaderless/layout.h)
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
 

@@ -17,6 +17,7 @@ enum class Partition : std::uint8_t {
   whole = 0,  // one shard for ever, together with others of this kind: databases 0 to 15
   range = 1,  // ordered by key
   slots = 2,  // 16,384 slots by CRC16 with {tags}, as Redis Cluster counts them
+  ring = 3,   // of a leaderless keyspace, which has no shards: by a hash. In no record
 };
 
 // The shard that every member of the cluster has: databases 0 to 15 and the directory. Its members

@@ -30,6 +30,7 @@ ostraka_module(
     internal/keyspace_definition.cc
     internal/keyspace_requests.cc
     internal/keyspace_view.cc
+    internal/leaderless_metrics.cc
     internal/load_samples.cc
     internal/lost_shards.cc
     internal/member_changes.cc
@@ -52,6 +53,7 @@ ostraka_module(
     internal/replication_promises.cc
     internal/reported_bounds.cc
     internal/reporting.cc
+    internal/ring_keeper.cc
     internal/router_calls.cc
     internal/serving.cc
     internal/shard_orders.cc
@@ -102,6 +104,8 @@ ostraka_module(
     internal/keyspace_definition.h
     internal/keyspace_requests.h
     internal/keyspace_view.h
+    internal/leaderless_host.h
+    internal/leaderless_metrics.h
     internal/load_samples.h
     internal/lost_shards.h
     internal/member_changes.h
@@ -124,6 +128,7 @@ ostraka_module(
     internal/replication_promises.h
     internal/reported_bounds.h
     internal/reporting.h
+    internal/ring_keeper.h
     internal/router_calls.h
     internal/serving.h
     internal/shard_orders.h
@@ -137,7 +142,7 @@ ostraka_module(
     internal/turn_end.h
     internal/version_raise.h
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
-       gateway/memory gateway/resp gateway/http
+       gateway/memory gateway/resp gateway/http leaderless
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc
@@ -153,6 +158,9 @@ ostraka_module(
     keyspace_definition_test.cc
     keyspaces_test.cc
     keyspaces_world_test.h
+    leaderless_test.cc
+    leaderless_members_test.cc
+    leaderless_world_test.h
     limits_test.cc
     load_samples_test.cc
     lost_shards_test.cc

@@ -11,6 +11,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "gateway/resp/options.h"
+#include "leaderless/service.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "node/cluster.h"
@@ -75,6 +76,7 @@ struct Options {
   kv::StateMachineOptions state;
   wal::Options wal;
   router::RouterOptions router;
+  leaderless::Options leaderless;
   // For handing over and draining, and of it for commands in flight. Shorter: more commands end as
   // unknown, and the others may have to elect. Longer: a node whose disk hangs ends later.
   base::Duration stop_limit = base::Duration::seconds(5);
@@ -131,6 +133,7 @@ class Node final {
   // For the simulator's workloads and invariants. Null before start().
   [[nodiscard]] router::ClusterRouter* router();
   [[nodiscard]] store::Store* store();
+  [[nodiscard]] leaderless::Service* leaderless();
   [[nodiscard]] Addresses addresses() const;
 
   class Impl;  // node/internal/node_impl.h

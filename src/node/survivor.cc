@@ -1,6 +1,7 @@
 #include "node/survivor.h"
 
 #include "base/prng.h"
+#include "leaderless/service.h"
 #include "node/internal/engine_choice.h"
 #include "node/internal/node_context.h"
 #include "node/internal/origin.h"
@@ -25,6 +26,7 @@ class Survivor::Impl {
 
  private:
   [[nodiscard]] base::Status examine(const protocol::Engine& engine);
+  [[nodiscard]] base::Status salvage_leaderless();
   [[nodiscard]] base::Status finish();
 
   port::Executor& executor_;
@@ -33,7 +35,8 @@ class Survivor::Impl {
   wal::Identity next_;
   Origin origin_;
   SurvivorReport report_;
-  model::Member self_;  // as it will be
+  model::Member self_;           // as it will be
+  bool has_leaderless_ = false;  // in the log
   std::unique_ptr<port::Engine> engine_;
   std::unique_ptr<store::Salvage> salvage_;
 };
@@ -77,6 +80,7 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
   OSTRAKA_ASSIGN(const std::unique_ptr<wal::Wal> log,
                  wal::Wal::open(files_, executor_, options, [](const base::Error&) {}));
   OSTRAKA_ASSIGN(report_.found, salvage_->examine(*log, engine.keeps_slots));
+  has_leaderless_ = log->pinned_bytes(leaderless::kJournalShard) > 0;
   const std::vector<model::Member>& members = report_.found.members;
   const auto self = std::ranges::find(members, identity_.node, &model::Member::id);
   const bool decides_alone = std::ranges::all_of(
@@ -108,9 +112,22 @@ void Survivor::Impl::recover(std::move_only_function<void(base::Status)> on_done
     on_done(std::move(begun));
     return;
   }
+  if (base::Status kept = has_leaderless_ ? salvage_leaderless() : base::Status();
+      !kept.has_value()) {
+    on_done(std::move(kept));
+    return;
+  }
   salvage_->carry_out(self_, [this, done = std::move(on_done)](base::Status applied) mutable {
     done(applied.has_value() ? finish() : std::move(applied));
   });
+}
+
+base::Status Survivor::Impl::salvage_leaderless() {
+  wal::Options options;
+  options.identity = identity_.incarnation.value();
+  OSTRAKA_ASSIGN(const std::unique_ptr<wal::Wal> log,
+                 wal::Wal::open(files_, executor_, options, [](const base::Error&) {}));
+  return leaderless::salvage(*log, *engine_);
 }
 
 // The engine's checkpoint holds everything.

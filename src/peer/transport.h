@@ -50,6 +50,7 @@ enum class FrameType : std::uint8_t {
   listeners = 16,         // how many listen to which channel at the sender
   ask_written_keys = 17,  // clients of the sender keep copies of keys that the receiver may lead
   written_keys = 18,
+  leaderless = 239,  // all about such keyspaces
 };
 
 // A received protocol message.

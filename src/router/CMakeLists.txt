@@ -53,6 +53,7 @@ ostraka_module(
   HEADERS
     caller.h
     cluster_router.h
+    keyspace_server.h
     node_router.h
     router.h
     shard.h

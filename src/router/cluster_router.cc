@@ -45,6 +45,7 @@ class ClusterRouter::Impl {
   Coordinator coordinator;
   Janitor janitor{coordinator};
   std::set<model::ShardId> led_here;
+  KeyspaceServer* leaderless = nullptr;
   bool map_is_trusted = false;
 };
 
@@ -115,10 +116,12 @@ void ClusterRouter::trust_map() { impl_->map_is_trusted = true; }
 
 bool ClusterRouter::knows_databases() const { return impl_->map_is_trusted; }
 
+void ClusterRouter::set_leaderless(KeyspaceServer& server) { impl_->leaderless = &server; }
+
 NodeRouter& ClusterRouter::home() { return impl_->home; }
 
 std::unique_ptr<Session> ClusterRouter::open_session() {
-  return std::make_unique<ClusterSession>(impl_->home, impl_->coordinator);
+  return std::make_unique<ClusterSession>(impl_->home, impl_->coordinator, impl_->leaderless);
 }
 
 bool ClusterRouter::has_transactions() { return impl_->coordinator.is_available(); }
@@ -165,6 +168,9 @@ std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
       phase == CutPhase::filling || phase == CutPhase::taking_over
           ? Router::database(number)
           : Database{.keyspace = record->id, .partition = record->partition};
+  if (record != nullptr && record->replication.kind == model::ReplicationKind::leaderless) {
+    return Database{.keyspace = record->id, .partition = model::Partition::ring};
+  }
   if (found.has_value()) {
     found->is_about_to_move = phase == CutPhase::taking_over || phase == CutPhase::handing_back;
   }

@@ -16,6 +16,7 @@
 #include "peer/transport.h"
 #include "port/executor.h"
 #include "replica/listener.h"
+#include "router/keyspace_server.h"
 #include "router/node_router.h"
 #include "router/router.h"
 #include "router/shard.h"
@@ -51,6 +52,8 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   [[nodiscard]] const ShardMap& map() const;
   // From now on, what the map does not have does not exist.
   void trust_map();
+  // For sessions from now on.
+  void set_leaderless(KeyspaceServer& server);
   // The router of databases 0 to 15.
   [[nodiscard]] NodeRouter& home();
 

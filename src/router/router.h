@@ -30,8 +30,19 @@ enum class ConsistencyKind : std::uint8_t {
   stale,  // local replica, whatever it has applied
 };
 
+// How many copies of a leaderless keyspace a read or a write waits for. Numbers are on the wire.
+enum class Copies : std::uint8_t { usual = 0, one = 1, quorum = 2, all = 3, local_quorum = 4 };
+
+// Those that have answered, of the key that has fared worst.
+struct Reached {
+  std::uint8_t owners = 0;
+  std::uint8_t stand_ins = 0;  // counted in place of owners: the quorum was sloppy
+  friend bool operator==(const Reached&, const Reached&) = default;
+};
+
 struct Consistency {
   ConsistencyKind kind = ConsistencyKind::linearizable;
+  Copies copies = Copies::usual;
   base::Duration max_staleness;
   // Who asks: the same number for all connections of one client machine. For keyspaces whose reads
   // are spread by it.
@@ -53,6 +64,7 @@ class Call {
   Consistency consistency;
   base::Instant deadline;
   bool in_log = false;  // the router's: a read that goes through the log
+  Reached reached;      // set before complete(), of a call on a leaderless keyspace only
 
   // Called exactly once, possibly from within submit(). The results are valid during the call only.
   virtual void complete(const base::Result<base::ByteView>& results) = 0;

@@ -88,6 +88,10 @@ set(scenario_names
     s32_given_up
     s32_move_power
     s32_two_moves
+    s35_moves
+    s35_quorums
+    s37_carts
+    s37_graves
     s4_single_change
     s7_cuts_3
     s7_cuts_4
@@ -165,6 +169,7 @@ ostraka_module(
     internal/append_workload.cc
     internal/bank_workload.cc
     internal/bulk_workload.cc
+    internal/cart_workload.cc
     internal/chain_workload.cc
     internal/compound_faults.cc
     internal/database_moves.cc
@@ -231,6 +236,7 @@ ostraka_module(
     internal/append_workload.h
     internal/bank_workload.h
     internal/bulk_workload.h
+    internal/cart_workload.h
     internal/chain_workload.h
     internal/client_workload.h
     internal/compound_faults.h
@@ -259,6 +265,7 @@ ostraka_module(
     internal/walk_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
+       leaderless
   EXTERNAL fmt::fmt
   TESTS
     message_control_test.cc

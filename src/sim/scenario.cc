@@ -287,7 +287,7 @@ class Parser {
     }
     scenario_.keyspaces.push_back(
         {words[1], static_cast<std::uint32_t>(*database), words[3], *std::move(parameters)});
-    return words[3] == "range" || words[3] == "slots";
+    return words[3] == "range" || words[3] == "slots" || words[3] == "ring";
   }
 
   bool take_parameters(const Words& words) {

@@ -3,6 +3,7 @@
 #include "sim/internal/append_workload.h"
 #include "sim/internal/bank_workload.h"
 #include "sim/internal/bulk_workload.h"
+#include "sim/internal/cart_workload.h"
 #include "sim/internal/chain_workload.h"
 #include "sim/internal/element_workload.h"
 #include "sim/internal/expiry_workload.h"
@@ -58,6 +59,16 @@ internal::RecordedOptions recorded_options(const std::string& name, Parameters& 
   options.database = take_count(rest, "database", 0);
   options.crash_one_in = take_count(rest, "crash_one_in", options.crash_one_in);
   options.scripts_percent = take_count(rest, "scripts_percent", 0);
+  options.asks_for_quorum = take_number(rest, "quorum", 0) != 0;
+  return options;
+}
+
+internal::CartOptions cart_options(Parameters& rest) {
+  internal::CartOptions options;
+  options.clients = std::max(1U, take_count(rest, "clients", options.clients));
+  options.keys = std::max(1U, take_count(rest, "keys", options.keys));
+  options.database = take_count(rest, "database", 0);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
   return options;
 }
 
@@ -238,6 +249,9 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     options.get_percent = take_count(rest, "get_percent", 0);
     options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
     return std::make_unique<internal::BulkWorkload>(world, options);
+  }
+  if (name == "carts") {
+    return std::make_unique<internal::CartWorkload>(world, cart_options(rest));
   }
   if (name == "walks") {
     return std::make_unique<internal::WalkWorkload>(world, walk_options(rest));

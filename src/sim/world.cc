@@ -33,11 +33,13 @@ protocol::Settings protocol_settings(const WorldOptions& options) {
 // The body of a request to make it.
 std::string definition_of(const KeyspaceSpec& spec) {
   std::string text = R"({"name":")" + spec.name + R"(","database":)" +
-                     std::to_string(spec.database) + R"(,"partition":")" + spec.partition + '"';
+                     std::to_string(spec.database) +
+                     (spec.partition == "ring" ? R"(,"replication":"leaderless")"
+                                               : R"(,"partition":")" + spec.partition + '"');
   for (const auto& [key, value] : spec.parameters) {
     text += ",\"" + key + "\":";
     if (key != "split_at") {
-      text += value;
+      text += key == "conflict" ? '"' + value + '"' : value;
       continue;
     }
     text += "[\"";
@@ -113,7 +115,9 @@ void World::create_keyspaces(const std::vector<KeyspaceSpec>& specs) {
     const std::uint32_t copies = replicas == spec.parameters.end()
                                      ? 3
                                      : static_cast<std::uint32_t>(replicas->second[0] - '0');
-    pieces_.expect(spec.database, std::min(copies, options_.nodes + options_.spares));
+    if (spec.partition != "ring") {
+      pieces_.expect(spec.database, std::min(copies, options_.nodes + options_.spares));
+    }
     operator_desk().insist("keyspace/create", definition_of(spec),
                            [this, &there, name = spec.name](const Operator::Answer& answer) {
                              ++there;
@@ -240,7 +244,12 @@ node::Options World::node_options(const std::string& name) {
   options.store.log_history_bytes = 0;  // who is away needs snapshots
   options.store.log_keep_bytes = 128U << 10;
   options.store.snapshot_chunk_bytes = 16U << 10;
+  options.leaderless.checkpoint_age = Duration::seconds(5);
+  options.leaderless.grace = Duration::seconds(11);
+  options.leaderless.actor_age = Duration::seconds(30);
   if (options_.small_knobs) {
+    options.leaderless.cache_bytes = 2U << 10;
+    options.leaderless.checkpoint_bytes = 8U << 10;
     options.wal.segment_bytes = 16U << 10;
     options.wal.initial_segment_bytes = 16U << 10;
     options.wal.max_batch_bytes = 4U << 10;

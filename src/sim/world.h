@@ -33,7 +33,7 @@ class Operator;
 struct KeyspaceSpec {
   std::string name;
   std::uint32_t database = 0;
-  std::string partition;                          // range, slots
+  std::string partition;                          // range, slots; ring: leaderless
   std::map<std::string, std::string> parameters;  // as `ostraka keyspace create` has them
 };
 

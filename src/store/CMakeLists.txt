@@ -6,7 +6,7 @@ ostraka_module(
           internal/snapshot_bounds.cc internal/staged_snapshot.cc
           internal/snapshot_frame.cc internal/snapshot_receiver.cc internal/snapshot_sender.cc
           internal/store_impl.cc internal/successions.cc internal/wake_queue.cc salvage.cc store.cc
-  HEADERS salvage.h store.h
+  HEADERS salvage.h shared_bytes.h store.h
   INTERNAL_HEADERS internal/acquaintances.h internal/budgets.h internal/checkpointer.h
                    internal/context.h
                    internal/deletions.h internal/log_rest.h internal/peer_link.h internal/recovery.h internal/repair.h

@@ -101,6 +101,10 @@ void Store::on_node_heard(model::NodeId node) { impl_->silence().on_heard(node);
 
 DiskUse Store::disk_use() const { return impl_->checkpoints().disk_use(); }
 
+bool Store::lacks_room() const { return impl_->checkpoints().lacks_room(); }
+
+bool Store::is_damaged() const { return impl_->is_damaged(); }
+
 StoreStatus Store::status() const { return impl_->status(); }
 
 }  // namespace ostraka::store

@@ -26,6 +26,7 @@
 #include "replica/listener.h"
 #include "replica/options.h"
 #include "replica/replica.h"
+#include "store/shared_bytes.h"
 
 #include <cstdint>
 #include <functional>
@@ -35,23 +36,6 @@
 #include <vector>
 
 namespace ostraka::store {
-
-// What all shards of a node may hold together, whatever the bounds of each allow. One of them may
-// have nearly all of it, and each has a fair least share (base/budget.h).
-struct SharedBytes {
-  // Commands accepted and not applied; beyond: busy. Twice what one shard may have, so that the
-  // largest command finds room beside what other shards do.
-  std::size_t proposals = 240U << 20;
-  // Log entries in memory, beside those that are not durable or not committed.
-  std::size_t log_cache = 64U << 20;
-  // Records that were read or written lately.
-  std::size_t records = 320U << 20;
-  // Log behind the checkpoint, for members that lag.
-  std::size_t kept_log = 512U << 20;
-  // Applied, and not handed to the engine. Higher: the engine takes a key for less, and commands
-  // wait longer behind each piece. A quarter of it costs pipelines a fifth of their rate.
-  std::size_t write_behind = 1U << 20;
-};
 
 using protocol::ProtocolParts;
 using ProtocolFactory = std::move_only_function<std::unique_ptr<protocol::Protocol>(ProtocolParts)>;
@@ -66,6 +50,11 @@ struct Options {
   std::string protocol_engine{protocol::kDefaultEngine};  // one of protocol::engines()
   // Makes the instances of that engine in its place, when set.
   ProtocolFactory protocol_factory;
+
+  // What somebody else keeps in the log and in the engine: it is no piece, and is taken along when
+  // a damaged engine is replaced, if it can be read.
+  model::ShardId guest_log;
+  std::vector<port::FamilyRange> guest_rows;
 
   // A checkpoint is forced when the un-flushed log of a shard exceeds this many bytes, or is older
   // than this. Higher: the engine writes larger pieces, and less often the same key; a restart
@@ -290,6 +279,8 @@ class Store final {
 
   [[nodiscard]] StoreStatus status() const;
   [[nodiscard]] DiskUse disk_use() const;
+  [[nodiscard]] bool lacks_room() const;  // writes would eat into the reserve of the disk
+  [[nodiscard]] bool is_damaged() const;
 
  private:
   class Impl;

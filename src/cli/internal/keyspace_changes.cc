@@ -158,6 +158,10 @@ int KeyspaceChanges::run() {
   print_definition(answer);
   const Json shards = answer.value("shards", Json::array());
   if (cell(answer, "partition") == "ring") {
+    fmt::print("\n");
+    print_table(answer.value("ring", Json::object()).value("nodes", Json::array()),
+                {"node", "place", "weight", "answers", "hands_off"});
+    fmt::print("\n");
     print_troubles(answer);
     return code;
   }

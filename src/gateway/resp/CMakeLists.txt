@@ -62,6 +62,7 @@ ostraka_module(
     internal/key_specs.cc
     internal/latency_events.cc
     internal/lcs.cc
+    internal/leaderless_commands.cc
     internal/local_acl.cc
     internal/local_admin.cc
     internal/local_client.cc
@@ -159,6 +160,7 @@ ostraka_module(
     internal/job.h
     internal/key_specs.h
     internal/latency_events.h
+    internal/leaderless_commands.h
     internal/local.h
     internal/logins.h
     internal/monitors.h

@@ -44,6 +44,10 @@ Distribution::Distribution(const Parts& parts)
               .shards = reports_,
               .self = parts.self.node}),
       shards_(parts.store, reports_, samples_),
+      leaderless_host_(parts.store),
+      leaderless_({parts.executor, parts.engine, parts.journal, parts.transport, leaderless_host_,
+                   parts.self.node, parts.seed},
+                  parts.leaderless),
       router_(parts.executor, shards_, parts.transport, parts.router),
       local_(parts.store),
       directory_(parts.executor, router_, parts.store, local_),
@@ -84,6 +88,7 @@ Distribution::Distribution(const Parts& parts)
            .store = parts.store,
            .reports = reports_,
            .directory = [this]() -> const model::Directory& { return router_.map().directory(); }}),
+      rings_({parts.executor, parts.store, leaderless_, directory_, controller_, log_}),
       requests_({.executor = parts.executor,
                  .store = parts.store,
                  .reports = reports_,
@@ -92,12 +97,15 @@ Distribution::Distribution(const Parts& parts)
                  .merger = merger_,
                  .orders = orders_,
                  .controller = controller_,
-                 .recovery = recovery_}),
+                 .recovery = recovery_,
+                 .rings = rings_}),
       history_requests_({parts.executor, parts.store, router_, directory_, requests_}),
       mover_({.executor = parts.executor, .router = router_, .directory = directory_, .log = log_}),
       cut_counts_(parts.executor, router_),
       moves_timer_(parts.executor.make_timer([this] { look_at_moves(); })),
-      timer_(parts.executor.make_timer([this] { look(); })) {}
+      timer_(parts.executor.make_timer([this] { look(); })) {
+  router_.set_leaderless(leaderless_);
+}
 
 Distribution::~Distribution() { alive_.reset(); }
 
@@ -115,7 +123,9 @@ void Distribution::begin(Admin& admin) {
     copy_answers_.answer(body, std::move(on_reply));
   });
   admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
-    return need_of(member, controller_.picture_of(router_.map().directory()), silent);
+    const model::Directory& directory = router_.map().directory();
+    const std::string need = need_of(member, controller_.picture_of(directory), silent);
+    return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, directory) : need;
   });
   recovery_.begin(admin);
   admin_ = &admin;
@@ -190,6 +200,7 @@ void Distribution::stop() {
   timer_->disarm();
   moves_timer_->disarm();
   mover_.stop();
+  leaderless_.stop();
   is_stopped_ = true;
   for (Early& early : std::exchange(early_, {})) {
     early.on_reply(base::fail(base::ErrorCode::shutting_down));
@@ -216,6 +227,9 @@ void Distribution::look() {
     route();
   }
   histories_.tick();
+  if (home->leads()) {
+    rings_.look(router_.map().directory());
+  }
   // A node that has just entered has an empty copy at first.
   if (router_.ready() && home->applied().value() != 0) {
     router_.trust_map();
@@ -301,6 +315,7 @@ void Distribution::route() {
   }
   routed_ = read->version;
   histories_.on_directory(read->directory);
+  rings_.on_directory(read->directory);
   reports_.begin();
   reports_.keep_only(read->directory);
   expected_.clear();

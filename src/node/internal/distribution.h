@@ -5,6 +5,7 @@
 // reactor. Ownership: Machinery; the parts that it is given outlive it.
 #pragma once
 
+#include "leaderless/service.h"
 #include "node/internal/controller.h"
 #include "node/internal/copy_answers.h"
 #include "node/internal/copy_keeper.h"
@@ -14,11 +15,13 @@
 #include "node/internal/history_keeper.h"
 #include "node/internal/history_requests.h"
 #include "node/internal/keyspace_requests.h"
+#include "node/internal/leaderless_host.h"
 #include "node/internal/merger.h"
 #include "node/internal/mover.h"
 #include "node/internal/piece_versions.h"
 #include "node/internal/repeat_guard.h"
 #include "node/internal/replica_shard.h"
+#include "node/internal/ring_keeper.h"
 #include "node/internal/shard_reports.h"
 #include "placement/overview.h"
 #include "router/cluster_router.h"
@@ -51,6 +54,9 @@ class Distribution {
     base::Duration merge_after;
     std::string name;                           // of this node
     std::map<std::string, std::string> labels;  // given at the start, until the directory has them
+    port::LogStore& journal;
+    leaderless::Options leaderless;
+    std::uint64_t seed;  // of this start
   };
 
   explicit Distribution(const Parts& parts);
@@ -61,6 +67,7 @@ class Distribution {
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
   [[nodiscard]] ShardReports& reports() { return reports_; }
+  [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
   [[nodiscard]] CutCounts& cut_counts() { return cut_counts_; }
   // Told whenever the router has got another map.
   std::function<void()> on_routed;
@@ -102,6 +109,8 @@ class Distribution {
   ShardReports reports_;
   NodeReports nodes_;
   ReplicaShards shards_;
+  LeaderlessHost leaderless_host_;
+  leaderless::Service leaderless_;
   router::ClusterRouter router_;
   LocalDirectory local_;
   DirectoryAccess directory_;
@@ -114,6 +123,7 @@ class Distribution {
   Merger merger_;
   Controller controller_;
   FrozenShards frozen_;
+  RingKeeper rings_;
   KeyspaceRequests requests_;
   HistoryRequests history_requests_;
   Mover mover_;

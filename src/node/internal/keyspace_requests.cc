@@ -152,6 +152,10 @@ void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnRepl
       return;
     }
   }
+  if (definition->record.replication.kind == model::ReplicationKind::leaderless) {
+    create_on_ring(definition->record, std::move(now), std::move(on_reply));
+    return;
+  }
   const auto founders = parts_.controller.choose_founders(now.directory, definition->record,
                                                           definition->cuts.size() + 1);
   if (!founders.has_value()) {
@@ -174,6 +178,33 @@ void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnRepl
     change.put(shard);
     beginning.shards.push_back(shard.id);
   }
+  write_and_await(change, now, std::move(beginning));
+}
+
+void KeyspaceRequests::create_on_ring(model::KeyspaceRecord record, ReadDirectory now,
+                                      OnReply on_reply) {
+  const base::Result<std::size_t> copies = parts_.rings.found(record, now.directory);
+  if (!copies.has_value()) {
+    on_reply(std::unexpected(copies.error()));
+    return;
+  }
+  DirectoryChange change;
+  change.put(record);
+  write_and_await(change, now,
+                  {.shards = {},
+                   .deadline = parts_.executor.now() + kLeadersLimit,
+                   .answer = to_text(Json{{"name", record.name},
+                                          {"database", record.database},
+                                          {"partition", partition_text(record)},
+                                          {"replicas", *copies},
+                                          {"shards", 0},
+                                          {"history_ms", 0}}),
+                   .on_reply = std::move(on_reply),
+                   .on_ring = record.id});
+}
+
+void KeyspaceRequests::write_and_await(const DirectoryChange& change, const ReadDirectory& now,
+                                       Beginning beginning) {
   parts_.directory.change(now, change,
                           [this, alive = std::weak_ptr<bool>(alive_),
                            waiting = std::move(beginning)](base::Status status) mutable {
@@ -196,7 +227,9 @@ void KeyspaceRequests::await_leaders() {
     const bool begun = std::ranges::all_of(beginning_[i].shards, [this](model::ShardId shard) {
       return !parts_.reports.leader_of(shard).is_none();
     });
-    if (begun || now >= beginning_[i].deadline) {
+    const model::KeyspaceId on_ring = beginning_[i].on_ring;
+    if ((begun && (on_ring.is_none() || parts_.rings.is_known_to_all(on_ring))) ||
+        now >= beginning_[i].deadline) {
       done.push_back(std::move(beginning_[i]));
       beginning_.erase(beginning_.begin() + static_cast<std::ptrdiff_t>(i));
     } else {
@@ -252,9 +285,11 @@ void KeyspaceRequests::show(const std::string& body, ReadDirectory now, OnReply 
                                 : no_such("keyspace", name));
     return;
   }
-  on_reply(to_text(view_of(*keyspace, now.directory, parts_.reports.heard(),
-                           parts_.controller.picture_of(now.directory),
-                           [this](model::NodeId node) { return name_of(node); })));
+  Json view = view_of(*keyspace, now.directory, parts_.reports.heard(),
+                      parts_.controller.picture_of(now.directory),
+                      [this](model::NodeId node) { return name_of(node); });
+  parts_.rings.add_to_keyspace(*keyspace, view);
+  on_reply(to_text(view));
 }
 
 // The answer is the keyspace as it is now, and what of it cannot be had with the nodes there are.
@@ -377,8 +412,10 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, ReadDirectory
 
 void KeyspaceRequests::list_nodes(const std::string& /*body*/, ReadDirectory now,
                                   OnReply on_reply) {
-  on_reply(to_text(view_of_nodes(parts_.store.members(), now.directory,
-                                 parts_.controller.picture_of(now.directory), parts_.nodes)));
+  Json view = view_of_nodes(parts_.store.members(), now.directory,
+                            parts_.controller.picture_of(now.directory), parts_.nodes);
+  parts_.rings.add_to_nodes(now.directory, view["nodes"]);
+  on_reply(to_text(view));
 }
 
 void KeyspaceRequests::stop() {

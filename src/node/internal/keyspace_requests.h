@@ -9,6 +9,7 @@
 #include "node/internal/directory_access.h"
 #include "node/internal/keyspace_definition.h"
 #include "node/internal/merger.h"
+#include "node/internal/ring_keeper.h"
 #include "node/internal/shard_orders.h"
 #include "node/internal/shard_reports.h"
 #include "port/executor.h"
@@ -39,6 +40,7 @@ class KeyspaceRequests {
     ShardOrders& orders;
     Controller& controller;
     ShardRecovery& recovery;
+    RingKeeper& rings;
   };
 
   explicit KeyspaceRequests(const Parts& parts);
@@ -59,12 +61,16 @@ class KeyspaceRequests {
     base::Instant deadline;
     std::string answer;
     OnReply on_reply;
+    model::KeyspaceId on_ring = {};  // a leaderless one, which not all nodes know yet
   };
 
   static constexpr int kAttempts = 20;
 
   void attempt(Handler handler, const std::string& body, OnReply on_reply, int left);
   void create(const std::string& body, ReadDirectory now, OnReply on_reply);
+  void create_on_ring(model::KeyspaceRecord record, ReadDirectory now, OnReply on_reply);
+  void write_and_await(const DirectoryChange& change, const ReadDirectory& now,
+                       Beginning beginning);
   void drop(const std::string& body, ReadDirectory now, OnReply on_reply);
   void show(const std::string& body, ReadDirectory now, OnReply on_reply);
   void alter(const std::string& body, ReadDirectory now, OnReply on_reply);

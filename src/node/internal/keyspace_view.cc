@@ -67,6 +67,8 @@ const char* text_of(model::Partition partition) {
       return "range";
     case model::Partition::slots:
       return "slots";
+    case model::Partition::ring:
+      return "ring";
   }
   return "unknown";
 }

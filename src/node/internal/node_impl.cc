@@ -184,6 +184,7 @@ base::Status Node::Impl::open() {
   OSTRAKA_TRY(open_transport());
   build_parts();
   OSTRAKA_TRY(context_.parts.store->start());
+  OSTRAKA_TRY(context_.parts.distribution->leaderless().open());
   // A log from before incarnations stood in the first configuration is a formed cluster's, too.
   OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));
   watch_version();
@@ -309,6 +310,8 @@ void Node::Impl::build_parts() {
   store_options.self = context_.identity.node;
   store_options.protocol_engine = context_.engine->name;
   store_options.seed = context_.prng.next();
+  store_options.guest_log = leaderless::kJournalShard;
+  store_options.guest_rows = {leaderless::stored_rows()};
   store_options.replica.sleep_after = kSleepAfter;
   store_options.shared.records = context_.options.state.cache_bytes;
   // So that its client hears why it was ended.
@@ -343,7 +346,10 @@ void Node::Impl::build_parts() {
       .dead_after = context_.options.dead_after,
       .merge_after = context_.options.merge_after,
       .name = context_.origin.name,
-      .labels = context_.options.labels});
+      .labels = context_.options.labels,
+      .journal = *parts.log,
+      .leaderless = context_.options.leaderless,
+      .seed = context_.options.seed});
   parts.store->set_sessions(parts.router());
   parts.admin =
       std::make_unique<Admin>(Admin::Parts{.executor = executor,
@@ -355,6 +361,13 @@ void Node::Impl::build_parts() {
                                            .engine = *context_.engine,
                                            .origin = context_.origin},
                               [this] { return local_status_json(reporting_.node_facts()); });
+  open_frames();
+  count_keys();
+}
+
+void Node::Impl::open_frames() {
+  Machinery& parts = context_.parts;
+  port::Executor& executor = context_.environment.executor;
   const auto has_collections = [this] {
     return reporting_.cluster_version() >= model::kClusterVersionCollections;
   };
@@ -362,7 +375,6 @@ void Node::Impl::build_parts() {
       std::make_unique<ChannelFrames>(executor, *parts.transport, parts.channels, has_collections);
   parts.copy_frames = std::make_unique<CopyFrames>(executor, *parts.transport, parts.tracking,
                                                    has_collections, context_.prng.next());
-  count_keys();
 }
 
 void Node::Impl::count_keys() {

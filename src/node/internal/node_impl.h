@@ -41,6 +41,7 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_transport();
   [[nodiscard]] base::Status listen();
   void build_parts();
+  void open_frames();
   void count_keys();
   void watch_version();
   [[nodiscard]] base::Status open_shard();

@@ -33,7 +33,7 @@ bool is_built(ReplicationKind kind) {
       // chain
       false,
       // leaderless
-      false,
+      true,
   };
   return kBuilt.at(static_cast<std::size_t>(kind));
 }

@@ -2,6 +2,7 @@
 
 #include "node/cluster.h"
 #include "node/internal/home_dump.h"
+#include "node/internal/leaderless_metrics.h"
 #include "node/internal/peer_watch.h"
 
 #include <fmt/format.h>
@@ -190,6 +191,9 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     facts.shards.under_replicated = overview.under_replicated;
   }
   add_metrics(facts, out);
+  if (Distribution* const distribution = node_.parts.distribution.get()) {
+    add_leaderless_metrics(distribution->leaderless().status(), distribution->router().map(), out);
+  }
   node_.environment.process.append_metrics(out);
 }
 

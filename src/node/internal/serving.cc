@@ -81,6 +81,10 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
     parts.distribution->on_report(from, body);
     return;
   }
+  if (type == peer::FrameType::leaderless && !from.is_none()) {
+    parts.distribution->leaderless().on_frame(from, body);
+    return;
+  }
   if (!from.is_none() && (parts.channel_frames->on_frame(from, type, body) ||
                           parts.copy_frames->on_frame(from, type, body))) {
     return;
@@ -100,6 +104,7 @@ void Serving::on_connected(model::NodeId peer) {
     node_.parts.store->on_connected(peer);
     node_.parts.router()->on_connected(peer);
     node_.parts.distribution->reports().on_peer(peer, true);
+    node_.parts.distribution->leaderless().on_connection(peer, true);
     node_.parts.channel_frames->on_peer(peer, true);
     node_.parts.copy_frames->on_peer(peer, true);
   }
@@ -110,6 +115,7 @@ void Serving::on_disconnected(model::NodeId peer, bool refused) {
     node_.parts.store->on_disconnected(peer, refused);
     node_.parts.router()->on_disconnected(peer);
     node_.parts.distribution->reports().on_peer(peer, false);
+    node_.parts.distribution->leaderless().on_connection(peer, false);
     node_.parts.channel_frames->on_peer(peer, false);
     node_.parts.copy_frames->on_peer(peer, false);
     node_.parts.admin->on_disconnected(peer);

@@ -39,7 +39,9 @@ HostAndPort split_address(const std::string& address) {
 const model::KeyspaceRecord* SlotView::record() const {
   const auto& keyspaces = parts_.router.map().directory().keyspaces;
   const auto at = std::ranges::find(keyspaces, parts_.keyspace, &model::KeyspaceRecord::name);
-  return at == keyspaces.end() || at->partition != model::Partition::slots ? nullptr : &*at;
+  const bool has_slots = at != keyspaces.end() && at->partition == model::Partition::slots &&
+                         at->replication.kind != model::ReplicationKind::leaderless;
+  return has_slots ? &*at : nullptr;
 }
 
 std::optional<model::KeyspaceId> SlotView::keyspace() const {

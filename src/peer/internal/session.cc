@@ -169,7 +169,7 @@ void Session::on_closed(const base::Error& reason) { fail(reason); }
 
 base::Status Session::handle_frame() {
   const std::uint8_t type = reader_.header().type;
-  if (type > codec::kPeerApplicationFrameMax) {
+  if (type > codec::kPeerLeaderlessFrame) {
     return handle_greeting(static_cast<SessionFrame>(type));
   }
   if (state_ != State::ready) {

@@ -13,6 +13,7 @@ namespace {
 
 static_assert(static_cast<std::uint8_t>(FrameType::written_keys) ==
               codec::kPeerApplicationFrameMax);
+static_assert(static_cast<std::uint8_t>(FrameType::leaderless) == codec::kPeerLeaderlessFrame);
 
 constexpr base::Duration kTick = base::Duration::milliseconds(500);
 constexpr base::Duration kPingInterval = base::Duration::seconds(1);

@@ -45,13 +45,21 @@ bool ClusterSession::may_pass(bool is_mixed) {
 
 void ClusterSession::pass_on(Call& call, bool is_mixed) {
   ++passed_;
-  if (!is_mixed && !model::is_partitioned(codec::first_keyspace(call.command.view()))) {
+  const model::KeyspaceId first = codec::first_keyspace(call.command.view());
+  if (!is_mixed && !model::is_partitioned(first)) {
     if (coordinator_.context.has_keyspaces() &&
         codec::is_only(call.command.view(), codec::OpCode::run_script)) [[unlikely]] {
       pass_script(call);
     } else {
       home_->submit(call);
     }
+    return;
+  }
+  if (leaderless_ != nullptr && leaderless_->serves(first)) {
+    if (on_ring_ == nullptr) {
+      on_ring_ = leaderless_->open_session();
+    }
+    on_ring_->submit(call);
     return;
   }
   if (sharded_ == nullptr) {

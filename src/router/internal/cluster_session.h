@@ -7,6 +7,7 @@
 #include "router/internal/coordinator.h"
 #include "router/internal/home_script.h"
 #include "router/internal/sharded_session.h"
+#include "router/keyspace_server.h"
 #include "router/node_router.h"
 #include "router/router.h"
 
@@ -20,8 +21,8 @@ namespace ostraka::router {
 
 class ClusterSession final : public Session {
  public:
-  ClusterSession(NodeRouter& home, Coordinator& coordinator)
-      : home_(home.open_session()), coordinator_(coordinator) {}
+  ClusterSession(NodeRouter& home, Coordinator& coordinator, KeyspaceServer* leaderless)
+      : home_(home.open_session()), coordinator_(coordinator), leaderless_(leaderless) {}
   ClusterSession(const ClusterSession&) = delete;
   ClusterSession& operator=(const ClusterSession&) = delete;
   ~ClusterSession() override;
@@ -31,7 +32,8 @@ class ClusterSession final : public Session {
 
  private:
   [[nodiscard]] std::size_t passed_on() const {
-    return home_->in_flight() + (sharded_ == nullptr ? 0 : sharded_->in_flight());
+    return home_->in_flight() + (sharded_ == nullptr ? 0 : sharded_->in_flight()) +
+           (on_ring_ == nullptr ? 0 : on_ring_->in_flight());
   }
   [[nodiscard]] bool may_pass(bool is_mixed);
   void pass_on(Call& call, bool is_mixed);
@@ -46,6 +48,8 @@ class ClusterSession final : public Session {
   std::unique_ptr<Session> home_;
   Coordinator& coordinator_;
   std::unique_ptr<ShardedSession> sharded_;
+  KeyspaceServer* leaderless_;  // null: there are no such keyspaces
+  std::unique_ptr<Session> on_ring_;
   std::deque<Call*> held_;
   bool has_passed_mixed_ = false;  // and it may still be in flight
   // Outlived by closures; made when something is first held.

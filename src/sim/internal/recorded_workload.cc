@@ -133,6 +133,9 @@ void RecordedWorkload::issue(std::size_t client, check::Operation operation, OnE
   history_.push_back(std::move(operation));
   failed_.push_back(false);
   ++open_;
+  if (options_.asks_for_quorum) {
+    clients_[client]->send({"OSTRAKA.CONSISTENCY", "quorum"}, [](const Reply&) {});
+  }
   clients_[client]->send(command, [this, at, done = std::move(on_end)](const Reply& reply) mutable {
     finish(at, reply);
     done(reply);

@@ -26,6 +26,7 @@ struct RecordedOptions {
   std::int64_t start_ms = 0;  // the clients begin then
   bool spread = false;        // client i speaks to node i, around; else to any
   std::uint32_t database = 0;
+  bool asks_for_quorum = false;  // of a leaderless keyspace: nobody stands in
   std::string key_prefix = "register";
 };
 

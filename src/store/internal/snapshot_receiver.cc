@@ -216,6 +216,12 @@ void SnapshotReceiver::replace_all(Incoming& incoming, Purpose purpose) {
       work->kept.push_back({other, index, replica.state_machine().ranges()});
     }
   }
+  const Options& options = context_.options();
+  const std::vector<model::ShardId> logged = context_.environment().log.shards();
+  if (std::ranges::find(logged, options.guest_log) != logged.end()) {
+    work->kept.push_back(
+        {.shard = options.guest_log, .index = {}, .ranges = options.guest_rows, .is_guest = true});
+  }
   work->snapshot = work->engine.snapshot();
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane, [work] { work->export_kept(); },

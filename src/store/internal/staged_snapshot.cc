@@ -55,6 +55,10 @@ void StagedSnapshot::export_kept() {
     const std::string into = folder + "/kept-" + std::to_string(each.shard.value());
     note(files.remove_tree(into));  // of an attempt before
     auto exported = engine.export_ranges(*snapshot, each.ranges, into);
+    if (!exported.has_value() && each.is_guest &&
+        exported.error().code == base::ErrorCode::corruption) {
+      continue;
+    }
     if (!exported.has_value()) {
       note(std::unexpected(std::move(exported).error()));
       return;

@@ -22,6 +22,7 @@ struct StagedSnapshot {
     model::LogIndex index;
     std::vector<port::FamilyRange> ranges;
     std::vector<port::TableFile> tables = {};
+    bool is_guest = false;  // Options::guest_rows: no snapshot would ever bring them
   };
 
   StagedSnapshot(Environment& environment, std::string above, std::string own_folder);

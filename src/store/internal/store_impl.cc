@@ -88,8 +88,8 @@ std::vector<model::ShardId> Store::Impl::stored_pieces() {
     found.insert(shard);
   }
   std::erase_if(found, [this](model::ShardId shard) {
-    return shard == model::kHomeShard || deletions_.is_deleting(shard) ||
-           successions_.is_running(shard);
+    return shard == model::kHomeShard || shard == options_.guest_log ||
+           deletions_.is_deleting(shard) || successions_.is_running(shard);
   });
   return {found.begin(), found.end()};
 }

@@ -28,6 +28,7 @@ struct ChosenDatabase {
 
   // Cut into shards: what is written together must stay together, and positions are not keys.
   [[nodiscard]] bool is_cut() const { return partition != model::Partition::whole; }
+  [[nodiscard]] bool is_leaderless() const { return partition == model::Partition::ring; }
 };
 
 struct WatchedKey {

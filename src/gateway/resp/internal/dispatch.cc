@@ -5,6 +5,7 @@
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/handlers.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/logins.h"
 #include "gateway/resp/internal/open_commands.h"
 #include "gateway/resp/internal/publishing.h"
@@ -190,6 +191,9 @@ bool Connection::accepts(const CommandSpec& spec, Arguments words) {
 // Whether a database that is cut into shards is there, and can do the command from here. Empty:
 // yes.
 std::string Connection::refusal_of_shards(const CommandSpec& spec, Arguments words, bool asking) {
+  if (client_.database.is_leaderless()) [[unlikely]] {
+    return refusal_of_leaderless(server_, client_, spec, words);
+  }
   if (spec.scope == Scope::local) {
     return {};
   }
@@ -320,7 +324,7 @@ void Connection::postpone(const CommandSpec& spec, Arguments words) {
 }
 
 void Connection::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments words) {
-  if (may_write(spec.id) && server_.router.refuse_write()) {
+  if (may_write(spec.id) && !client_.database.is_leaderless() && server_.router.refuse_write()) {
     refuse_busy(spec);
     return;
   }

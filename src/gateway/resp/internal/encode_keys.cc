@@ -4,6 +4,7 @@
 #include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/together.h"
 
 namespace ostraka::gateway::resp {
@@ -96,6 +97,9 @@ bool encode_copy(const EncodeContext& context, Arguments words, Plan& plan) {
   if (destination.keyspace == context.keyspace && words[1] == words[2]) {
     return plan.fail(text::kSameObject);
   }
+  if (destination.is_leaderless()) {
+    return plan.fail(kNoLeaderlessTransaction);
+  }
   const bool is_cut = destination.is_cut() || context.partition != model::Partition::whole;
   if (destination.keyspace != context.keyspace && is_cut && !spans_shards(context.server)) {
     return plan.fail(text::kCopyApart);
@@ -119,6 +123,9 @@ bool encode_move(const EncodeContext& context, Arguments words, Plan& plan) {
   }
   if (choice->keyspace == context.keyspace) {
     return plan.fail(text::kSameObject);
+  }
+  if (choice->is_leaderless()) {
+    return plan.fail(kNoLeaderlessTransaction);
   }
   const bool is_cut = choice->is_cut() || context.partition != model::Partition::whole;
   if (is_cut && !spans_shards(context.server)) {

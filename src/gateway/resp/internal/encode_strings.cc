@@ -1,4 +1,5 @@
 #include "codec/resp_number.h"
+#include "codec/siblings.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
 
@@ -146,6 +147,38 @@ bool encode_set(const EncodeContext& context, Arguments words, Plan& plan) {
             .flags = options.flags,
             .deadline_ms = options.deadline_ms,
             .key = words[1],
+            .value = words[2]});
+  return true;
+}
+
+bool encode_get_siblings(const EncodeContext& context, Arguments words, Plan& plan) {
+  if (context.partition != model::Partition::ring) {
+    return plan.fail("ERR OSTRAKA.GET is for leaderless keyspaces: here a key has one value");
+  }
+  plan.add({.code = OpCode::get,
+            .keyspace = context.keyspace,
+            .flags = codec::kGetSiblings,
+            .key = words[1]});
+  return true;
+}
+
+bool encode_put_sibling(const EncodeContext& context, Arguments words, Plan& plan) {
+  if (context.partition != model::Partition::ring) {
+    return plan.fail("ERR OSTRAKA.PUT is for leaderless keyspaces: here a key has one value");
+  }
+  SetOptions options;
+  if (!read_set_options(context, words.subspan(4), true, options, plan)) {
+    return false;
+  }
+  if ((options.flags & ~codec::kSetKeepDeadline) != 0) {
+    return plan.fail(text::kSyntax);
+  }
+  plan.add({.code = options.base == TimeBase::relative ? OpCode::set_for : OpCode::set,
+            .keyspace = context.keyspace,
+            .flags = options.flags | codec::kSetInContext,
+            .deadline_ms = options.deadline_ms,
+            .key = words[1],
+            .key2 = words[3],
             .value = words[2]});
   return true;
 }

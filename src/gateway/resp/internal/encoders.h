@@ -12,6 +12,8 @@ namespace ostraka::gateway::resp {
 // strings
 bool encode_get(const EncodeContext& context, Arguments words, Plan& plan);
 bool encode_set(const EncodeContext& context, Arguments words, Plan& plan);
+bool encode_get_siblings(const EncodeContext& context, Arguments words, Plan& plan);
+bool encode_put_sibling(const EncodeContext& context, Arguments words, Plan& plan);
 bool encode_setnx(const EncodeContext& context, Arguments words, Plan& plan);
 bool encode_setex(const EncodeContext& context, Arguments words, Plan& plan);  // and PSETEX
 bool encode_getset(const EncodeContext& context, Arguments words, Plan& plan);

@@ -2,6 +2,7 @@
 
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/geo_search.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/open_commands.h"
 #include "gateway/resp/internal/script_plan.h"
 #include "gateway/resp/internal/sorting.h"
@@ -50,6 +51,9 @@ constexpr void add_strings(Table& table) {
   table.encode(CommandId::decr, encode_increment);
   table.encode(CommandId::decrby, encode_increment);
   table.encode(CommandId::get, encode_get);
+  table.encode(CommandId::ostraka_get, encode_get_siblings);
+  table.encode(CommandId::ostraka_put, encode_put_sibling);
+  table.local(CommandId::ostraka_consistency, answer_consistency);
   table.encode(CommandId::getdel, encode_getdel);
   table.encode(CommandId::getex, encode_getex);
   table.encode(CommandId::getrange, encode_getrange);

@@ -46,7 +46,7 @@ constexpr KeyUse kKeyUses[] = {
      "zremrangebylex zremrangebyrank zremrangebyscore",
      "RW delete"},
     {"del unlink", "RM delete"},
-    {"mset psetex restore restore-asking setex", kKeyReplaced},
+    {"mset ostraka.put psetex restore restore-asking setex", kKeyReplaced},
     {"msetnx setnx", "OW insert"},
     {"spublish ssubscribe sunsubscribe", "not_key"},
     {"bitop geosearchstore sdiffstore sunionstore zdiffstore zinterstore zrangestore zunionstore",

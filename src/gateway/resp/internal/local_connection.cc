@@ -2,6 +2,7 @@
 #include "codec/resp_number.h"
 #include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/local.h"
 #include "gateway/resp/internal/logins.h"
 #include "gateway/resp/internal/publishing.h"
@@ -158,7 +159,12 @@ void answer_reset(LocalContext& context, Arguments /*words*/, RespWriter& reply)
 }
 
 void answer_select(LocalContext& context, Arguments words, RespWriter& reply) {
-  select(choose_database(context.server, words[1]), context.client, reply);
+  DatabaseChoice choice = choose_database(context.server, words[1]);
+  if (choice && choice->is_leaderless() && context.client.open != nullptr) {
+    context.client.open->fail(kNoLeaderlessTransaction);
+    choice = std::unexpected(kNoLeaderlessTransaction);
+  }
+  select(choice, context.client, reply);
 }
 
 // HOST:PORT, where every connection has a port of its own.
@@ -173,7 +179,9 @@ void answer_readonly(LocalContext& context, Arguments words, RespWriter& reply) 
     return;
   }
   if (words.size() == 2 && equals_ignoring_case(words[1], "any")) {
-    context.client.consistency = {.kind = router::ConsistencyKind::stale, .max_staleness = {}};
+    context.client.consistency = {.kind = router::ConsistencyKind::stale,
+                                  .copies = context.client.consistency.copies,
+                                  .max_staleness = {}};
     reply.simple("OK");
     return;
   }
@@ -187,13 +195,14 @@ void answer_readonly(LocalContext& context, Arguments words, RespWriter& reply) 
     bound = base::Duration::milliseconds(*milliseconds);
   }
   context.client.consistency = {.kind = router::ConsistencyKind::bounded_staleness,
+                                .copies = context.client.consistency.copies,
                                 .max_staleness = bound,
                                 .source = source_of(context.client.address)};
   reply.simple("OK");
 }
 
 void answer_readwrite(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  context.client.consistency = {};
+  context.client.consistency = {.copies = context.client.consistency.copies, .max_staleness = {}};
   reply.simple("OK");
 }
 

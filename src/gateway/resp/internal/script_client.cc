@@ -2,6 +2,7 @@
 
 #include "codec/result_value.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/publishing.h"
 #include "gateway/resp/internal/rights.h"
 #include "gateway/resp/internal/together.h"
@@ -191,6 +192,9 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) cons
   }
   if (has_one_database_ && spec.id == CommandId::select) {
     return std::string(text::kNoSelect);
+  }
+  if (client_.database.is_leaderless() && spec.scope != Scope::local) {
+    return std::string(kNoLeaderlessTransaction);
   }
   const bool is_at_home =
       !client_.database.is_cut() && !step_->database.is_cut() && !state_.is_over_shards();

@@ -2,6 +2,7 @@
 
 #include "codec/position.h"
 #include "gateway/resp/internal/databases.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/transaction_plan.h"
 
 #include <vector>
@@ -66,6 +67,12 @@ std::string_view refusal_of(const ChosenDatabase& database, const CommandSpec& s
 }
 
 std::string refusal_of_transaction(const ServerContext& server, const ClientState& client) {
+  for (const QueuedCommand& queued : client.transaction.queue) {
+    if (queued.id == CommandId::select &&
+        choose_database(server, queued.words[1]).value_or(ChosenDatabase()).is_leaderless()) {
+      return std::string(kNoLeaderlessTransaction);
+    }
+  }
   if (spans_shards(server)) {
     return {};
   }

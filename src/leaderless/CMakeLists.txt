@@ -1,0 +1,58 @@
+ostraka_module(
+  NAME leaderless
+  LAYER 4a
+  SOURCES
+    internal/anti_entropy.cc
+    internal/beats.cc
+    internal/client_session.cc
+    internal/context.cc
+    internal/coordinator.cc
+    internal/hand_off.cc
+    internal/journal.cc
+    internal/key_walk.cc
+    internal/outbox.cc
+    internal/reaper.cc
+    internal/responder.cc
+    internal/rows.cc
+    internal/shelf.cc
+    internal/stored_state.cc
+    key_commands.cc
+    layout.cc
+    merkle_tree.cc
+    messages.cc
+    owners.cc
+    quorum.cc
+    record.cc
+    service.cc
+  HEADERS
+    environment.h
+    key_commands.h
+    layout.h
+    liveness.h
+    merkle_tree.h
+    messages.h
+    owners.h
+    quorum.h
+    record.h
+    service.h
+  INTERNAL_HEADERS
+    internal/anti_entropy.h
+    internal/beats.h
+    internal/client_session.h
+    internal/context.h
+    internal/coordinator.h
+    internal/hand_off.h
+    internal/journal.h
+    internal/key_walk.h
+    internal/outbox.h
+    internal/reaper.h
+    internal/responder.h
+    internal/rows.h
+    internal/shelf.h
+    internal/stored_state.h
+  DEPS base model port codec protocol/core protocol/ring peer router
+  EXTERNAL fmt::fmt
+  TESTS owners_test.cc quorum_test.cc record_test.cc stored_state_test.cc
+  TEST_DEPS engine_memory sim_ports wal
+  TEST_EXTERNAL rapidcheck
+  FUZZ formats_fuzz.cc)

@@ -1,0 +1,71 @@
+// Everything that is stored or sent, on arbitrary bytes: what is accepted, encoded and decoded
+// again, is the same.
+#include "base/assert.h"
+#include "base/one_of_test.h"
+#include "codec/siblings.h"
+#include "leaderless/internal/journal.h"
+#include "leaderless/key_commands.h"
+#include "leaderless/layout.h"
+#include "leaderless/merkle_tree.h"
+#include "leaderless/messages.h"
+#include "leaderless/record.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace {
+
+using namespace ostraka;
+using namespace ostraka::leaderless;
+
+void try_record(base::ByteView input) {
+  if (const base::Result<Record> record = decode_record(input); record.has_value()) {
+    OSTRAKA_ASSERT(decode_record(encode(*record)) == record, "a record comes back");
+    Record twice = *record;
+    merge(twice, *record, model::ConflictRule::siblings);
+    OSTRAKA_ASSERT(twice == *record, "merging is idempotent");
+  }
+}
+
+void try_definition(base::ByteView input) {
+  if (const base::Result<Definition> read = decode_definition(input); read.has_value()) {
+    OSTRAKA_ASSERT(decode_definition(encode(*read)) == read, "a definition comes back");
+    OSTRAKA_ASSERT(!read->layout.nodes(read->layout.now).empty(), "a ring has a node");
+  }
+}
+
+void try_frame(base::ByteView input) {
+  base::Reader frame(input);
+  for (Message message; take_message(frame, message);) {
+    std::string again;
+    append_message(again, message);
+    base::Reader in(again);
+    Message same;
+    OSTRAKA_ASSERT(take_message(in, same) && same == message, "a message comes back");
+    static_cast<void>(pairs_in(message.body));
+  }
+}
+
+void try_stored(base::ByteView input) {
+  std::vector<Change> changes;
+  static_cast<void>(read_changes(input, changes));
+  static_cast<void>(MerkleTree().restore_partition(0, input));
+}
+
+void try_context(base::ByteView input) {
+  Record record;
+  std::string encoded;
+  codec::ResultWriter results(encoded);
+  carry_out({.code = codec::OpCode::set, .flags = codec::kSetInContext, .key = "k", .key2 = input},
+            {.dot = {1, Actor(1)}}, record, results);
+  OSTRAKA_ASSERT(decode_record(encode(record)).has_value(), "no context spoils a record");
+}
+
+}  // namespace
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  return base::testing::run_one_of(
+      data, size, {try_record, try_definition, try_frame, try_stored, try_context});
+}

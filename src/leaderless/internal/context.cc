@@ -1,0 +1,100 @@
+#include "leaderless/internal/context.h"
+
+#include "base/planted_bug.h"
+
+#include <algorithm>
+
+namespace ostraka::leaderless {
+namespace {
+
+// Below them stands the node, so that of two writes with one stamp the higher node's is the last.
+constexpr unsigned kActorRandomBits = 48;
+constexpr unsigned kRequestHeadroomBits = 4;
+constexpr base::Duration kRestLeast = base::Duration::milliseconds(2);
+
+}  // namespace
+
+Context::Context(const Environment& environment_given, const Options& options_given,
+                 Shelf::Signals signals)
+    : environment(environment_given),
+      options(options_given),
+      prng(environment.seed),
+      liveness(environment.self),
+      outbox(environment.transport, signals.added),
+      shelf(environment, options, std::move(signals)),
+      actor(new_actor()),
+      requests(prng.next() >> kRequestHeadroomBits),
+      started_at(now()) {}
+
+Keyspace* Context::find(model::KeyspaceId id) {
+  const auto found = keyspaces.find(id);
+  return found == keyspaces.end() ? nullptr : &found->second;
+}
+
+Keyspace* Context::behind(model::KeyspaceId id) {
+  const auto next = keyspaces.upper_bound(id);
+  return keyspaces.empty() ? nullptr
+                           : &(next == keyspaces.end() ? keyspaces.begin() : next)->second;
+}
+
+void Context::send(model::NodeId to, const Keyspace& keyspace, Message message) {
+  message.keyspace = keyspace.id();
+  message.epoch = keyspace.epoch();
+  outbox.send(to, message);
+}
+
+void Context::answer(model::NodeId to, Ticket ticket, const Message& message) {
+  if (ticket <= shelf.durable()) {
+    outbox.send(to, message);
+  } else {
+    outbox.send_when_durable(ticket, to, message);
+  }
+}
+
+void Context::refuse(model::NodeId to, std::uint64_t id, const base::Error& error) {
+  outbox.send(to, {.kind = Kind::refused,
+                   .id = id,
+                   .number = static_cast<std::uint64_t>(error.code),
+                   .body = error.context});
+}
+
+Actor Context::new_actor() {
+  const std::uint64_t drawn = planted(base::PlantedBug::leaderless_actor_reused)
+                                  ? 0
+                                  : prng.next() >> (64 - kActorRandomBits);
+  return Actor((std::uint64_t{self().value()} << kActorRandomBits) | drawn);
+}
+
+Dot Context::next_dot(const Keyspace& keyspace, std::uint32_t partition,
+                      const Record& record) const {
+  const auto own = keyspace.writer.actors.find(partition);
+  const Stamp wall = static_cast<Stamp>(std::max<std::int64_t>(wall_ms(), 0)) * kStampsPerMs;
+  return {.stamp = std::max({wall, keyspace.writer.last + 1, record.highest_stamp() + 1}),
+          .actor = own == keyspace.writer.actors.end() ? actor : own->second};
+}
+
+bool Context::is_calm(const Keyspace& keyspace) const {
+  const base::Instant at = now();
+  const std::vector<model::Member>& members = environment.host.members();
+  const auto is_calm_there = [&](const model::Member& member) {
+    const auto report = keyspace.reports.find(member.id);
+    return report != keyspace.reports.end() && at - report->second.at <= kReportsApartMax &&
+           report->second.calm_since <= at - options.grace;
+  };
+  return !keyspace.definition.layout.is_changing() && !members.empty() &&
+         std::ranges::all_of(members, is_calm_there);
+}
+
+base::Duration Context::rest_after(std::size_t bytes) const {
+  const base::Duration second = base::Duration::seconds(1);
+  return kRestLeast + second * static_cast<std::int64_t>(bytes) /
+                          static_cast<std::int64_t>(options.repair_bytes_per_second);
+}
+
+base::Error error_in(const Message& refusal) {
+  return {base::error_code_from(static_cast<std::uint16_t>(refusal.number))
+              .value_or(base::ErrorCode::unknown_outcome),
+          std::string(refusal.body)};
+}
+
+}  // namespace ostraka::leaderless

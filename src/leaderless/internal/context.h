@@ -1,0 +1,110 @@
+// What the parts of the service share.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/prng.h"
+#include "base/time.h"
+#include "leaderless/environment.h"
+#include "leaderless/internal/outbox.h"
+#include "leaderless/internal/shelf.h"
+#include "leaderless/layout.h"
+#include "leaderless/liveness.h"
+#include "leaderless/messages.h"
+#include "leaderless/owners.h"
+#include "leaderless/record.h"
+
+#include <cstdint>
+#include <map>
+#include <utility>
+
+namespace ostraka::leaderless {
+
+// What a node has last said of a keyspace.
+struct Report {
+  std::uint64_t epoch = 0;
+  std::uint64_t flags = 0;
+  base::Instant at;
+  // It has said all the time since then that it has this epoch and no strays.
+  base::Instant calm_since = base::Instant::never();
+};
+
+// Of one epoch, but for the writer.
+struct Keyspace {
+  explicit Keyspace(Definition given) : definition(std::move(given)), owners(definition.layout) {}
+
+  [[nodiscard]] model::KeyspaceId id() const { return definition.id; }
+  [[nodiscard]] std::uint64_t epoch() const { return definition.layout.epoch; }
+
+  Definition definition;
+  Owners owners;
+  Ticket defined = 0;      // behind all that was accepted in earlier epochs
+  bool is_listed = false;  // in this node's directory
+  struct Writer {
+    Stamp last = 0;
+    std::map<std::uint32_t, Actor> actors;  // of partitions that have given records away
+  } writer;
+  std::map<model::NodeId, Report> reports;  // this node's own, too
+  // When the last comparison with a node began that has ended.
+  std::map<model::NodeId, base::Instant> compared_at;
+  base::Instant known_since;
+  Ticket taken = 0;  // behind all that these have brought
+};
+
+// The low bits of a request's identifier say who waits for its answer.
+enum class Asker : std::uint8_t { coordinator = 0, repair = 1, hand_off = 2, reaper = 3 };
+inline constexpr unsigned kAskerBits = 2;
+
+struct Context {
+  Context(const Environment& environment_given, const Options& options_given,
+          Shelf::Signals signals);
+
+  [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
+  [[nodiscard]] std::int64_t wall_ms() const {
+    return environment.executor.wall_now().as_milliseconds();
+  }
+  [[nodiscard]] model::NodeId self() const { return environment.self; }
+  // Null when there is none.
+  [[nodiscard]] Keyspace* find(model::KeyspaceId id);
+  // The one behind `id`, around; null when there is none at all.
+  [[nodiscard]] Keyspace* behind(model::KeyspaceId id);
+  // Answers of an earlier life of this node may still come.
+  [[nodiscard]] std::uint64_t next_id(Asker asker) {
+    return (++requests << kAskerBits) | static_cast<std::uint64_t>(asker);
+  }
+  void send(model::NodeId to, const Keyspace& keyspace, Message message);
+  void answer(model::NodeId to, Ticket ticket, const Message& message);
+  void refuse(model::NodeId to, std::uint64_t id, const base::Error& error);
+
+  [[nodiscard]] Actor new_actor();
+  // For the next write to a record of this partition.
+  [[nodiscard]] Dot next_dot(const Keyspace& keyspace, std::uint32_t partition,
+                             const Record& record) const;
+  // For as long as the grace, every member has been there and has had only what it owns: whatever
+  // was written before is with its owners, and nowhere else.
+  [[nodiscard]] bool is_calm(const Keyspace& keyspace) const;
+  // How long work in the background rests behind so many bytes.
+  [[nodiscard]] base::Duration rest_after(std::size_t bytes) const;
+
+  Environment environment;
+  Options options;
+  base::Prng prng;
+  Counters counters;
+  Liveness liveness;
+  Outbox outbox;
+  Shelf shelf;
+  std::map<model::KeyspaceId, Keyspace> keyspaces;
+  Actor actor;  // of this life, but for Keyspace::Writer::actors
+  std::uint64_t requests = 0;
+  base::Instant started_at;
+};
+
+// Longer between two reports: the node was away.
+inline constexpr base::Duration kReportsApartMax = base::Duration::seconds(1);
+// Work in the background that has had no answer begins anew.
+inline constexpr base::Duration kBackgroundPatience = base::Duration::seconds(5);
+
+// What an answer `refused` says.
+[[nodiscard]] base::Error error_in(const Message& refusal);
+
+}  // namespace ostraka::leaderless

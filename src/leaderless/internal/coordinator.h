@@ -1,0 +1,103 @@
+// One operation on one key, from its arrival to its result.
+//
+// A node that is no owner passes it on to one, if any is there. Then a round reads R copies. A
+// write makes a new record of what they and this node have, and a second round waits until W copies
+// have that. A read whose copies differ waits in the same way for R.
+// Threads: one reactor. Every request ends, within its deadline.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/operation.h"
+#include "leaderless/internal/context.h"
+#include "leaderless/quorum.h"
+#include "router/router.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::leaderless {
+
+struct Request {
+  base::Buffer command;  // has what the operation points to
+  codec::Operation operation;
+  router::Copies level = router::Copies::usual;
+  base::Instant deadline;
+  bool is_forwarded = false;
+};
+
+class Coordinator {
+ public:
+  using OnDone = std::move_only_function<void(base::Result<std::string>, router::Reached)>;
+
+  explicit Coordinator(Context& context) : context_(context) {}
+
+  // May call back from within.
+  void start(Request request, OnDone on_done);
+  void on_forward(model::NodeId from, const Message& message);
+  void on_answer(model::NodeId from, const Message& answer);
+  void on_durable();
+  // What was sent to it, or by it, may be lost.
+  void on_connection(model::NodeId node);
+  // It has another epoch, or is gone.
+  void on_defined(model::KeyspaceId keyspace);
+  // Several times a second.
+  void look();
+  void stop();
+
+ private:
+  enum class Phase : std::uint8_t { resting, forwarded, walking, reading, repairing, writing };
+  struct Run {
+    Request request;
+    OnDone on_done;
+    std::uint32_t partition = 0;
+    Phase phase = Phase::resting;
+    Quorum quorum = {};
+    Record record = {};  // all that has been read
+    Kept kept = {};      // reading: the copy here; later what is to be stored
+    std::string results = {};
+    model::NodeId forwarded_to = {};
+    base::Instant began = {};
+    base::Instant asked_at = {};
+    std::optional<base::Error> refusal = {};  // the last one of a copy
+    std::optional<Stamp> floor = {};          // reading all owners, so that it may be raised
+    bool may_fold = true;
+  };
+  // By the identifier of the present round, so that answers to earlier ones find nothing.
+  using Runs = std::map<std::uint64_t, Run>;
+  using At = Runs::iterator;
+
+  [[nodiscard]] At renumber(At at);
+  void for_each_run(const std::function<void(At)>& work);
+  void begin(At at);
+  [[nodiscard]] model::NodeId better_coordinator(const Run& run, const Keyspace& keyspace) const;
+  void forward(At at, const Keyspace& keyspace, model::NodeId to);
+  void on_forwarded_answer(At at, const Message& answer);
+  void begin_reading(At at, const Keyspace& keyspace);
+  void begin_storing(At at, const Keyspace& keyspace);
+  void advance(At at);
+  [[nodiscard]] Standing seat_enough(Run& run, const Keyspace& keyspace) const;
+  void ask_here(At at, const Keyspace& keyspace, Seat& seat);
+  void ask_others(At at, const Keyspace& keyspace);
+  void on_read(At at, Keyspace& keyspace, router::Reached reached);
+  [[nodiscard]] base::Result<bool> write(Run& run, Keyspace& keyspace);
+  void look_at(At at);
+  void give_up(At at, const base::Error& reason);
+  void succeed(At at, router::Reached reached);
+  void finish(At at, base::Result<std::string> results, router::Reached reached);
+
+  Context& context_;
+  Runs runs_;
+  std::vector<std::pair<Ticket, std::uint64_t>> awaiting_disk_;  // and the round
+  std::size_t bytes_ = 0;                                        // of the operations of runs_
+  bool is_stopped_ = false;
+};
+
+}  // namespace ostraka::leaderless

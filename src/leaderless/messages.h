@@ -1,0 +1,71 @@
+// What nodes say to each other about leaderless keyspaces. A frame has all messages of one turn.
+//
+// Every request may be sent again, but for `forward` of a write. Format and the meaning of the
+// fields: docs/formats/leaderless.md. Threads: pure functions.
+#pragma once
+
+#include "base/bytes.h"
+#include "model/ids.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::leaderless {
+
+// Numbers are on the wire: never re-used.
+enum class Kind : std::uint8_t {
+  done = 1,     // answers
+  refused = 2,  // number = error, body = its context
+  define = 3,   // body = Definition
+  beat = 4,     // number = kBeatHears, body = the sender's wall clock
+  report = 5,   // number = kReport*
+  forward = 6,  // number = level + 256 * ms left, body = a command of one operation
+  // key, number = hash that the asker has -> number = own hash, body = the record if it differs
+  read = 7,
+  peek = 8,       // the same, answered whether the record is durable or not
+  put = 9,        // key, body = record; answered when it is durable
+  offer = 10,     // the same; body = pairs of key and record
+  check = 11,     // body = pairs of key and hash -> a byte for each: 1 = that is durable here
+  forget = 12,    // the same pairs: such records go. Not answered
+  roots = 13,     // body = a bit for each partition, number = their hash -> each one's, or nothing
+  children = 14,  // number = level, body = nodes of it -> the hashes below each
+  // key = position to begin at, body = leaves, each with the hashes that the asker has
+  // -> body = pairs of the other records, number = leaves that are done, key = where to go on
+  records = 15,
+};
+
+inline constexpr std::uint64_t kBeatHears = 1;  // the sender hears the receiver
+inline constexpr std::uint64_t kReportFilled = 1;
+inline constexpr std::uint64_t kReportStrays = 2;  // it has records of partitions of others
+inline constexpr std::uint64_t kReportListed = 4;  // its clients can choose the keyspace
+
+struct Message {
+  Kind kind = Kind::done;
+  std::uint64_t id = 0;  // of a request, and of its answer
+  model::KeyspaceId keyspace = {};
+  std::uint64_t epoch = 0;  // of the sender's layout
+  std::uint64_t number = 0;
+  base::ByteView key = {};
+  base::ByteView body = {};
+  friend bool operator==(const Message&, const Message&) = default;
+};
+
+void append_message(std::string& frame, const Message& message);
+// False at the end, and at what is malformed or of a later version.
+[[nodiscard]] bool take_message(base::Reader& frame, Message& message);
+
+struct Pair {
+  base::ByteView key;
+  base::ByteView value;
+};
+void append_pair(std::string& list, base::ByteView key, base::ByteView value);
+void append_pair(std::string& list, base::ByteView key, std::uint64_t hash);
+// None when it is malformed.
+[[nodiscard]] std::optional<std::vector<Pair>> pairs_in(base::ByteView list);
+[[nodiscard]] inline std::uint64_t hash_in(const Pair& pair) {
+  return base::Reader(pair.value).u64();
+}
+
+}  // namespace ostraka::leaderless

@@ -1,0 +1,362 @@
+#include "leaderless/service.h"
+
+#include "leaderless/internal/anti_entropy.h"
+#include "leaderless/internal/beats.h"
+#include "leaderless/internal/client_session.h"
+#include "leaderless/internal/context.h"
+#include "leaderless/internal/coordinator.h"
+#include "leaderless/internal/hand_off.h"
+#include "leaderless/internal/reaper.h"
+#include "leaderless/internal/responder.h"
+#include "leaderless/merkle_tree.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace ostraka::leaderless {
+namespace {
+
+constexpr base::Duration kServiceLook = base::Duration::milliseconds(50);
+constexpr unsigned kLooksOfBeat = 2;
+
+}  // namespace
+
+class Service::Impl {
+ public:
+  Impl(const Environment& environment, const Options& options)
+      : context(environment, options,
+                {.added = [this] { ask_for_turn_end(); },
+                 .durable = [this] { on_durable(); },
+                 .lost = [this] { on_lost(); }}),
+        timer_(environment.executor.make_timer([this] { look(); })) {}
+
+  void follow(const model::Directory& directory);
+  void take_definitions();
+  void on_message(model::NodeId from, const Message& message);
+  void on_connection(model::NodeId node, bool is_up);
+  void stop();
+
+  Context context;
+  Coordinator coordinator{context};
+  // The directory's word, until the shelf can take it and ever after.
+  std::map<model::KeyspaceId, Definition> listed;
+
+ private:
+  [[nodiscard]] bool was_dropped(model::KeyspaceId id) const {
+    return id < next_keyspace_ && !listed.contains(id);
+  }
+  void adopt(Definition definition);
+  void on_answer(model::NodeId from, const Message& answer);
+  void ask_for_turn_end();
+  void on_durable();
+  void on_lost();
+  void look();
+
+  Beats beats_{context};
+  AntiEntropy anti_entropy_{context};
+  HandOff hand_off_{context};
+  Reaper reaper_{context};
+  model::KeyspaceId next_keyspace_;  // of the directory
+  // Of what the shelf had at the start and of `listed`, everything is in `context`.
+  bool has_definitions_ = false;
+  bool has_restored_ = false;
+  bool must_define_again_ = false;
+  bool is_looking_ = false;
+  bool is_stopped_ = false;
+  unsigned looks_ = 0;
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> is_turn_end_asked_ = std::make_shared<bool>(false);
+};
+
+void Service::Impl::follow(const model::Directory& directory) {
+  listed.clear();
+  next_keyspace_ = directory.next_keyspace;
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (keyspace.replication.kind == model::ReplicationKind::leaderless) {
+      // One that cannot be read is not served, and not taken for dropped.
+      listed[keyspace.id] = definition_in(keyspace).value_or(Definition());
+    }
+  }
+  has_definitions_ = false;
+  take_definitions();
+}
+
+void Service::Impl::take_definitions() {
+  if (!has_definitions_ && !is_stopped_ && context.shelf.ready().has_value()) {
+    has_definitions_ = true;
+    if (!std::exchange(has_restored_, true)) {
+      for (const auto& [id, encoded] : context.shelf.stored().definitions()) {
+        if (base::Result<Definition> stored = decode_definition(encoded); stored.has_value()) {
+          context.keyspaces.try_emplace(id, *std::move(stored)).first->second.known_since =
+              context.now();
+        }
+      }
+    }
+    for (auto at = context.keyspaces.begin(); at != context.keyspaces.end();) {
+      const model::KeyspaceId id = (at++)->first;
+      if (was_dropped(id)) {
+        context.keyspaces.erase(id);
+        context.shelf.drop(id);
+        coordinator.on_defined(id);
+      }
+    }
+    for (const auto& [id, definition] : listed) {
+      if (definition.id == id) {
+        adopt(definition);
+        context.find(id)->is_listed = true;
+      }
+    }
+  }
+  const bool has_work =
+      !listed.empty() || !context.keyspaces.empty() || !context.shelf.is_at_rest();
+  if (has_work && !is_stopped_ && !std::exchange(is_looking_, true)) {
+    timer_->arm(context.now());
+  }
+}
+
+// Every epoch was agreed on in the home shard, whoever tells of it.
+void Service::Impl::adopt(Definition definition) {
+  const model::KeyspaceId id = definition.id;
+  Keyspace* const known = context.find(id);
+  if (known != nullptr && known->epoch() >= definition.layout.epoch) {
+    return;
+  }
+  Keyspace fresh(std::move(definition));
+  fresh.defined = context.shelf.define(id, encode(fresh.definition));
+  fresh.known_since = context.now();
+  if (known != nullptr) {
+    fresh.is_listed = known->is_listed;
+    fresh.writer = std::move(known->writer);
+  }
+  const Keyspace& keyspace = context.keyspaces.insert_or_assign(id, std::move(fresh)).first->second;
+  for (const model::Member& member : context.environment.host.members()) {
+    beats_.teach(member.id, keyspace);
+  }
+  anti_entropy_.hurry();
+  hand_off_.hurry();
+  coordinator.on_defined(id);
+}
+
+void Service::Impl::on_message(model::NodeId from, const Message& message) {
+  if (is_stopped_) {
+    return;
+  }
+  if (message.kind == Kind::done || message.kind == Kind::refused) {
+    on_answer(from, message);
+  } else if (message.kind == Kind::beat) {
+    beats_.on_beat(from, message);
+  } else if (message.kind == Kind::report) {
+    beats_.on_report(from, message);
+  } else if (message.kind == Kind::define) {
+    base::Result<Definition> told = decode_definition(message.body);
+    if (told.has_value() && has_restored_ && !was_dropped(told->id)) {
+      adopt(*std::move(told));
+      take_definitions();
+    }
+  } else if (Keyspace* const keyspace = context.find(message.keyspace);
+             keyspace == nullptr || keyspace->epoch() != message.epoch) {
+    // The fence: who takes over from this node is sure to find all that it has accepted before.
+    context.refuse(from, message.id, {base::ErrorCode::stale_epoch, {}});
+  } else if (message.kind == Kind::forward) {
+    coordinator.on_forward(from, message);
+  } else if (const base::Status done = respond(context, *keyspace, from, message);
+             !done.has_value()) {
+    context.refuse(from, message.id, done.error());
+  }
+}
+
+void Service::Impl::on_answer(model::NodeId from, const Message& answer) {
+  switch (static_cast<Asker>(answer.id % (1U << kAskerBits))) {
+    case Asker::coordinator:
+      coordinator.on_answer(from, answer);
+      return;
+    case Asker::repair:
+      anti_entropy_.on_answer(from, answer);
+      return;
+    case Asker::hand_off:
+      hand_off_.on_answer(from, answer);
+      return;
+    case Asker::reaper:
+      reaper_.on_answer(from, answer);
+      return;
+  }
+}
+
+void Service::Impl::on_connection(model::NodeId node, bool is_up) {
+  context.liveness.on_connection(node, is_up);
+  for (auto& [id, keyspace] : context.keyspaces) {
+    keyspace.reports.erase(node);
+    beats_.teach(node, keyspace);
+  }
+  anti_entropy_.hurry();
+  hand_off_.hurry();
+  coordinator.on_connection(node);
+}
+
+void Service::Impl::ask_for_turn_end() {
+  if (std::exchange(*is_turn_end_asked_, true)) {
+    return;
+  }
+  context.environment.executor.post_end_of_turn(
+      [this, asked = std::weak_ptr<bool>(is_turn_end_asked_)] {
+        if (const std::shared_ptr<bool> still = asked.lock()) {
+          *still = false;
+          context.outbox.flush();
+          context.shelf.seal();
+        }
+      });
+}
+
+void Service::Impl::on_durable() {
+  context.outbox.on_durable(context.shelf.durable());
+  coordinator.on_durable();
+}
+
+void Service::Impl::on_lost() {
+  context.actor = context.new_actor();
+  for (auto& [id, keyspace] : context.keyspaces) {
+    keyspace.writer.actors.clear();
+    keyspace.compared_at.clear();
+  }
+  must_define_again_ = true;
+}
+
+void Service::Impl::look() {
+  take_definitions();
+  context.shelf.look();
+  if (std::exchange(must_define_again_, false)) {
+    for (const auto& [id, keyspace] : context.keyspaces) {
+      context.shelf.define(id, encode(keyspace.definition));
+    }
+  }
+  if (context.keyspaces.empty()) {
+    context.liveness.forget_beats();
+  } else if (looks_++ % kLooksOfBeat == 0) {
+    beats_.send();
+  }
+  coordinator.look();
+  anti_entropy_.look();
+  hand_off_.look();
+  reaper_.look();
+  is_looking_ = !listed.empty() || !context.keyspaces.empty() || !context.shelf.is_at_rest();
+  if (is_looking_) {
+    timer_->arm(context.now() + kServiceLook);
+  }
+}
+
+void Service::Impl::stop() {
+  is_stopped_ = true;
+  timer_->disarm();
+  anti_entropy_.stop();
+  hand_off_.stop();
+  coordinator.stop();
+  context.outbox.flush();
+}
+
+Service::Service(const Environment& environment, const Options& options)
+    : impl_(std::make_unique<Impl>(environment, options)) {}
+
+Service::~Service() = default;
+
+base::Status Service::open() {
+  OSTRAKA_TRY(impl_->context.shelf.open());
+  impl_->take_definitions();
+  return {};
+}
+
+void Service::follow(const model::Directory& directory) { impl_->follow(directory); }
+
+void Service::stop() { impl_->stop(); }
+
+bool Service::serves(model::KeyspaceId keyspace) const { return impl_->listed.contains(keyspace); }
+
+std::unique_ptr<router::Session> Service::open_session() {
+  return std::make_unique<ClientSession>(impl_->context, impl_->coordinator);
+}
+
+void Service::on_frame(model::NodeId from, base::ByteView body) {
+  impl_->context.liveness.on_heard(from);
+  base::Reader frame(body);
+  for (Message message; take_message(frame, message);) {
+    impl_->on_message(from, message);
+  }
+}
+
+void Service::on_connection(model::NodeId node, bool is_up) { impl_->on_connection(node, is_up); }
+
+bool Service::is_live(model::NodeId node) const { return impl_->context.liveness.is_live(node); }
+
+std::optional<NodeState> Service::state_of(model::KeyspaceId keyspace, model::NodeId node) const {
+  const Keyspace* const known = impl_->context.find(keyspace);
+  if (known == nullptr) {
+    return std::nullopt;
+  }
+  const auto found = known->reports.find(node);
+  if (found == known->reports.end() || impl_->context.now() - found->second.at > kReportsApartMax) {
+    return std::nullopt;
+  }
+  const Report& report = found->second;
+  return NodeState{.epoch = report.epoch,
+                   .has_strays = (report.flags & kReportStrays) != 0,
+                   .is_listed = (report.flags & kReportListed) != 0};
+}
+
+bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const {
+  const Keyspace* const known = impl_->context.find(keyspace);
+  if (known == nullptr || known->epoch() != epoch) {
+    return false;
+  }
+  const Layout& layout = known->definition.layout;
+  return std::ranges::all_of(layout.nodes(layout.next), [known, epoch](const auto& each) {
+    const auto report = known->reports.find(each.first);
+    return report != known->reports.end() && report->second.epoch == epoch
+               ? (report->second.flags & kReportFilled) != 0
+               : is_filled(known->definition, known->owners, each.first, {});
+  });
+}
+
+Status Service::status() const {
+  const Context& context = impl_->context;
+  Status status{.counters = context.counters, .keyspaces = {}};
+  status.counters.overwritten = context.shelf.overwritten();
+  for (const auto& [id, keyspace] : context.keyspaces) {
+    base::Instant oldest = context.now();
+    for (const model::Member& member : context.environment.host.members()) {
+      const auto compared = keyspace.compared_at.find(member.id);
+      if (member.id != context.self() &&
+          !shared_partitions(keyspace.owners, context.self(), member.id).empty()) {
+        oldest = std::min(oldest, compared == keyspace.compared_at.end() ? keyspace.known_since
+                                                                         : compared->second);
+      }
+    }
+    status.keyspaces.push_back({.id = id,
+                                .epoch = keyspace.epoch(),
+                                .is_changing = keyspace.definition.layout.is_changing(),
+                                .partitions_with_strays = partitions_with_strays(context, keyspace),
+                                .unrepaired = context.now() - oldest});
+  }
+  return status;
+}
+
+std::vector<Service::PartitionState> Service::partitions(model::KeyspaceId keyspace) const {
+  std::vector<PartitionState> all;
+  const Keyspace* const known = impl_->context.find(keyspace);
+  const MerkleTree& tree = impl_->context.shelf.stored().tree(keyspace);
+  for (std::uint32_t partition = 0; known != nullptr && partition < kPartitions; ++partition) {
+    all.push_back({.hash = tree.hash(Level::partition, partition),
+                   .is_owner = known->owners.has(partition, impl_->context.self())});
+  }
+  return all;
+}
+
+base::Status salvage(port::LogStore& log, port::Engine& engine) {
+  Journal journal(log, [] {});
+  OSTRAKA_TRY(journal.open());
+  if (!journal.entries().empty()) {
+    OSTRAKA_TRY(StoredState(engine, journal).load());
+  }
+  return {};
+}
+
+}  // namespace ostraka::leaderless

@@ -1,0 +1,25 @@
+// Keyspaces without shards: the router only passes their commands on.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "model/ids.h"
+#include "router/router.h"
+
+#include <memory>
+
+namespace ostraka::router {
+
+class KeyspaceServer {
+ public:
+  KeyspaceServer() = default;
+  KeyspaceServer(const KeyspaceServer&) = delete;
+  KeyspaceServer& operator=(const KeyspaceServer&) = delete;
+  virtual ~KeyspaceServer() = default;
+
+  [[nodiscard]] virtual bool serves(model::KeyspaceId keyspace) const = 0;
+  // For commands on such keyspaces alone. It keeps the order of each key, and does nothing twice.
+  [[nodiscard]] virtual std::unique_ptr<Session> open_session() = 0;
+};
+
+}  // namespace ostraka::router
