@@ -165,6 +165,9 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   if (version >= kKeyspaceWithReplication) {
     read_replication(in, record.replication);
   }
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    record.ring = in.raw(in.remaining());
+  }
 }
 
 void write_appointment(const model::Appointment& appointment, base::Writer& writer) {
@@ -331,6 +334,9 @@ std::string encode(const model::KeyspaceRecord& record) {
   }
   if (version >= kKeyspaceWithReplication) {
     write_replication(record.replication, writer);
+  }
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    writer.raw(record.ring);
   }
   return out;
 }

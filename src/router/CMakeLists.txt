@@ -56,6 +56,7 @@ ostraka_module(
   HEADERS
     caller.h
     cluster_router.h
+    keyspace_server.h
     node_router.h
     router.h
     session_mark.h

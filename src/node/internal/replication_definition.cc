@@ -24,20 +24,6 @@ constexpr std::uint32_t kAloneAfterMsUsual = 1'000;
 constexpr std::uint32_t kAloneAfterMsMin = 100;
 constexpr std::uint32_t kAloneAfterMsMax = 3'600'000;
 
-bool is_built(ReplicationKind kind) {
-  constexpr std::array kBuilt{
-      // consensus
-      true,
-      // primary-backup
-      true,
-      // chain
-      true,
-      // leaderless
-      false,
-  };
-  return kBuilt.at(static_cast<std::size_t>(kind));
-}
-
 struct FieldOfKind {
   const char* field;
   ReplicationKind kind;
@@ -200,11 +186,6 @@ base::Status check_served(const model::Replication& replication, model::ClusterV
                                   "node must run a program that knows it, see "
                                   "--raise-version-after",
                                   model::name_of(replication.kind)));
-  }
-  if (!is_built(replication.kind)) {
-    return base::fail(
-        base::ErrorCode::unsupported,
-        fmt::format("this program has no replication {}", model::name_of(replication.kind)));
   }
   return {};
 }

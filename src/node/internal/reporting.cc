@@ -4,6 +4,7 @@
 #include "node/cluster.h"
 #include "node/internal/appointed_shards.h"
 #include "node/internal/home_dump.h"
+#include "node/internal/leaderless_metrics.h"
 #include "node/internal/peer_watch.h"
 
 #include <fmt/format.h>
@@ -215,6 +216,9 @@ void Reporting::append_metrics(base::MetricsText& out) const {
     facts.shards.lost_writes = node_.parts.distribution->lost_writes();
   }
   add_metrics(facts, out);
+  if (Distribution* const distribution = node_.parts.distribution.get()) {
+    add_leaderless_metrics(distribution->leaderless().status(), distribution->router().map(), out);
+  }
   node_.environment.process.append_metrics(out);
 }
 

@@ -29,6 +29,7 @@ struct ChosenDatabase {
 
   // Cut into shards: what is written together must stay together, and positions are not keys.
   [[nodiscard]] bool is_cut() const { return partition != model::Partition::whole; }
+  [[nodiscard]] bool is_leaderless() const { return partition == model::Partition::ring; }
 };
 
 struct WatchedKey {
@@ -114,11 +115,11 @@ struct ClientState {
   std::unique_ptr<TrackedClient> tracking;  // null: CLIENT TRACKING is off
 
   [[nodiscard]] bool has_session() const { return consistency.mark != nullptr; }
-  // A session goes on.
-  void read_with(const router::Consistency& wanted) {
-    router::SessionMark* const mark = consistency.mark;
+  // A session goes on, and the level for leaderless keys stays.
+  void read_with(router::Consistency wanted) {
+    wanted.mark = consistency.mark;
+    wanted.copies = consistency.copies;
     consistency = wanted;
-    consistency.mark = mark;
   }
   // The call is about to be submitted.
   void note_last(CommandId command, const router::Call& call) {

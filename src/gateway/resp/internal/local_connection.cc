@@ -2,6 +2,7 @@
 #include "codec/resp_number.h"
 #include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/local.h"
 #include "gateway/resp/internal/logins.h"
 #include "gateway/resp/internal/publishing.h"
@@ -158,7 +159,12 @@ void answer_reset(LocalContext& context, Arguments /*words*/, RespWriter& reply)
 }
 
 void answer_select(LocalContext& context, Arguments words, RespWriter& reply) {
-  select(choose_database(context.server, words[1]), context.client, reply);
+  DatabaseChoice choice = choose_database(context.server, words[1]);
+  if (choice && choice->is_leaderless() && context.client.open != nullptr) {
+    context.client.open->fail(kNoLeaderlessTransaction);
+    choice = std::unexpected(kNoLeaderlessTransaction);
+  }
+  select(choice, context.client, reply);
 }
 
 // HOST:PORT, where every connection has a port of its own.
