@@ -77,6 +77,9 @@ def write_alone(node, item):
         commands = [("INCR", f"count{i}") for i in range(KEYS)]
         assert client.pipeline(commands) == [1] * KEYS
         client.call("SET", "cart", item)
+        last = client.call("OSTRAKA.LAST")
+        said = dict(zip(last[::2], last[1::2]))
+        assert (said[b"quorum"], said[b"copies"]) == (b"owners", 1), said
 
 
 def check_two_sides(cluster):

@@ -130,6 +130,11 @@ struct ClientState {
             .kind = call.consistency.kind,
             .max_staleness = call.consistency.max_staleness};
   }
+  void note_reached(const router::Call& call) {
+    if (call.reached != router::Reached() && &call == last.call) [[unlikely]] {
+      last.reached = call.reached;
+    }
+  }
   void note_failure(const router::Call& call, const base::Error& error) {
     if (&call == last.call) {
       last.failure = base::certainty_of(error.code);

@@ -419,6 +419,7 @@ void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& res
   } else {
     client_.note_failure(slot, results.error());
   }
+  client_.note_reached(slot);
   if (client_.has_session()) [[unlikely]] {
     follow_session(server_, client_, slot, results);
   }

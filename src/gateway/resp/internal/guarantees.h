@@ -39,6 +39,7 @@ struct LastCommand {
   bool is_of_snapshot = false;  // the commit of a transaction that has read one
   std::optional<base::Certainty> failure = {};
   base::Duration max_staleness = {};
+  router::Reached reached = {};  // of a leaderless keyspace
 };
 
 }  // namespace ostraka::gateway::resp

@@ -130,7 +130,9 @@ struct LastPromise {
 
 LastPromise promise_of_last(const LastCommand& last, const model::Replication& replication) {
   if (replication.kind == model::ReplicationKind::leaderless) {
-    return {.quorum = "quorum", .consistency = "eventual", .staleness = std::nullopt};
+    return {.quorum = last.reached.stand_ins > 0 ? "sloppy" : "owners",
+            .consistency = "eventual",
+            .staleness = std::nullopt};
   }
   if (!last.read_only || last.kind == ConsistencyKind::linearizable) {
     return {.quorum = last.read_only ? "leader" : quorum_of_last_write(replication),
@@ -208,7 +210,8 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   const std::optional<model::Replication> replication =
       context.server.info.replication_of(last.keyspace);
   const bool promises = !last.failure.has_value() && replication.has_value();
-  reply.map(promises ? 6 : 2);
+  const int copies = promises ? last.reached.owners + last.reached.stand_ins : 0;
+  reply.map((promises ? 6U : 2U) + (copies > 0 ? 1U : 0U));
   field("command", spec_of(last.id).name);
   field("outcome", !last.failure.has_value()                                     ? "done"
                    : last.read_only || last.failure == base::Certainty::definite ? "not-done"
@@ -224,6 +227,10 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   field("consistency", promise.consistency);
   reply.bulk("staleness-ms");
   reply.integer(promise.staleness.has_value() ? promise.staleness->as_milliseconds() : -1);
+  if (copies > 0) {
+    reply.bulk("copies");
+    reply.integer(copies);
+  }
 }
 
 }  // namespace ostraka::gateway::resp
