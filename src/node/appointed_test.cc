@@ -95,6 +95,39 @@ TEST_F(AppointedKeyspace, KeepsAndReportsWhatATakeoverHasLost) {
   }));
 }
 
+TEST_F(AppointedKeyspace, ReportsWhatWasLostAlsoWhenTheCopyWasReplacedMeanwhile) {
+  create_audit(R"("partition":"range","mode":"performance")");
+  const std::size_t primary = holder(true);
+  const std::size_t backup = holder(false);
+  const std::size_t third = 3 - primary - backup;
+  const model::ShardId shard = pieces(primary).front();
+  const auto copy = [&](std::size_t index) { return machines_[index]->node->store()->find(shard); };
+  ASSERT_EQ(add(third, 21, "counter", 5), 5);
+  ASSERT_TRUE(run_until([&] { return copy(backup)->applied() == copy(primary)->applied(); }));
+  const std::string from = std::to_string(copy(primary)->applied().next().value());
+
+  machines_[backup]->node->store()->set_deaf(true);
+  ASSERT_EQ(add(third, 21, "counter", 100), 105);
+  machines_[primary]->crash();
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
+  machines_[backup]->node->store()->set_deaf(false);
+  scheduler_.run_until(scheduler_.now() + member().dead_after);
+  ASSERT_TRUE(run_until([&] {
+    const model::ShardRecord* record = machines_[third]->node->router()->map().shard(shard);
+    return copy(third) != nullptr && record->holders.size() == 2 &&
+           record->appointment->backups.size() == 1;
+  })) << shown(third);
+
+  start(primary, member());
+  ASSERT_TRUE(run_until([&] { return shown(third).contains(" from entry " + from); }))
+      << shown(third);
+  const auto file = port::read_whole_file(
+      *machines_[primary]->files, "lost/shard-1000000002-epoch-2-from-" + from + ".jsonl", 1000);
+  ASSERT_TRUE(file.has_value());
+  EXPECT_TRUE(file->contains(R"("key":"counter","number":100)")) << *file;
+  EXPECT_TRUE(run_until([&] { return copy(primary) == nullptr; }));
+}
+
 TEST_F(AppointedKeyspace, OfAChainIsReadAtItsTail) {
   start_cluster();
   create(R"("name":"feed","database":22,"partition":"range","replication":"chain")");

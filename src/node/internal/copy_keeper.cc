@@ -47,6 +47,12 @@ bool has(const std::vector<model::Holder>& holders, const model::Holder& one) {
   return std::ranges::find(holders, one) != holders.end();
 }
 
+// PartedCopies deletes such a one, when its writes are put aside. A copy knows it by the time that
+// it is due here: it was told the appointment of the directory that silenced it.
+bool holds_lost_writes(const replica::Replica& copy) {
+  return copy.protocol().answers_ahead() && copy.protocol().status().parted_behind.has_value();
+}
+
 }  // namespace
 
 CopyKeeper::CopyKeeper(Parts parts)
@@ -129,7 +135,8 @@ void CopyKeeper::follow(model::Directory read) {
     if (is_known && !given.contains(shard) && is_needed(shard, directory)) {
       waits_ = true;
     } else if (is_known && !given.contains(shard) && may_be_given_again(shard) &&
-               !std::ranges::binary_search(silenced, shard)) {
+               (!std::ranges::binary_search(silenced, shard) ||
+                holds_lost_writes(*parts_.store.find(shard)))) {
       going_.push_back(shard);
       waits_ = true;
     } else if (is_known && !given.contains(shard)) {

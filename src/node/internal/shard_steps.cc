@@ -1,6 +1,7 @@
 #include "node/internal/shard_steps.h"
 
 #include "base/planted_bug.h"
+#include "model/appointment.h"
 #include "node/internal/shard_report.h"
 #include "node/step_watch.h"
 #include "replica/membership_target.h"
@@ -70,8 +71,8 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
 }
 
 // Why the group would not go on under `target`: nobody could commit the change that would mend it.
-base::Status check(const model::Configuration& target, const model::Configuration& now,
-                   const protocol::ProtocolStatus& status) {
+base::Status check(model::ShardId shard, const model::Configuration& target,
+                   const model::Configuration& now, const protocol::ProtocolStatus& status) {
   std::size_t answering = 0;
   for (const model::Member& voter : target.voters) {
     const protocol::PeerStatus* peer = find(status, voter.id);
@@ -82,7 +83,8 @@ base::Status check(const model::Configuration& target, const model::Configuratio
       return base::fail(base::ErrorCode::snapshot_required, "a new voter has not caught up");
     }
   }
-  if (answering < target.voters.size() / 2 + 1) {
+  // A shard that is appointed changes without a majority, and its primary sees to its backups.
+  if (!model::is_appointed(shard) && answering < target.voters.size() / 2 + 1) {
     return base::fail(base::ErrorCode::no_quorum,
                       "the shard would have no majority that answers afterwards");
   }
@@ -242,7 +244,7 @@ void carry_out(store::Store& store, const ShardStep& step,
     on_done(std::unexpected(std::move(target).error()));
     return;
   }
-  if (base::Status possible = check(**target, now, replica->protocol().status());
+  if (base::Status possible = check(step.shard, **target, now, replica->protocol().status());
       !possible.has_value()) {
     on_done(std::move(possible));
     return;

@@ -154,6 +154,7 @@ class Appointed final : public Protocol {
   void on_append(const Message& message);
   void on_heartbeat(const Message& message);
   void hear_primary(const Message& message);
+  void compare_as_outsider();
   [[nodiscard]] model::LogIndex vouched_for() const;
   [[nodiscard]] model::LogIndex kept_by_primary(model::LogIndex upto) const;
   [[nodiscard]] bool store_entries(const Message& message);

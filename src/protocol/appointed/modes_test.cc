@@ -34,6 +34,14 @@ class Modes : public ::testing::Test {
   void TearDown() override { EXPECT_EQ(cluster_->violation().value_or(""), ""); }
 
   void run(std::int64_t milliseconds) { cluster_->run_for(milliseconds * 1000); }
+  // In steps that are shorter than any way over the network.
+  template <typename Condition>
+  bool run_until(Condition holds) {
+    for (int i = 0; i < 50'000 && !holds(); ++i) {
+      cluster_->run_for(100);
+    }
+    return holds();
+  }
   ProtocolStatus status(std::uint32_t node) { return cluster_->protocol_of(node)->status(); }
   const testing::Answer& propose(std::uint32_t node) {
     return *cluster_->answer(cluster_->propose(node));
@@ -87,6 +95,26 @@ TEST_F(Modes, ProtectionReplacesALostCopyWhileNothingIsCommitted) {
   run(500);
   EXPECT_EQ(named(), (Nodes{2, 3}));
   EXPECT_TRUE(writes(2));
+}
+
+TEST_F(Modes, ProtectionTakesNoFurtherVoterThatCannotCountYet) {
+  start(protection(), 2, 1);
+  cluster_->change(1, testing::make_configuration({1, 2}, {3}), false);
+  run(500);
+  cluster_->crash(3);
+  cluster_->unreachable(1, 3);
+  const model::Configuration three = testing::make_configuration({1, 2, 3}, {});
+  const std::uint64_t change = cluster_->change(1, three, true);
+  run(200);
+  EXPECT_TRUE(writes(1));
+  ASSERT_TRUE(run_until([&] { return cluster_->answer(change) != nullptr; }));
+  EXPECT_EQ(cluster_->answer(change)->failed, base::ErrorCode::no_quorum);
+  cluster_->restart(3);
+  run(500);
+  cluster_->change(1, three, true);
+  run(500);
+  EXPECT_EQ(named(), (Nodes{1, 2, 3}));
+  EXPECT_TRUE(writes(1));
 }
 
 TEST_F(Modes, OneOfSeveralGetsASubstituteAndOnlyThatOneTakesOver) {
@@ -189,6 +217,51 @@ TEST_F(Modes, PerformanceKeepsACopyThatLostNothing) {
   run(2000);
   EXPECT_EQ(cluster_->counters().parted, 0U);
   EXPECT_EQ(named(), (Nodes{2, 1}));
+}
+
+TEST_F(Modes, PerformanceFindsOutWhatWasLostWhenItIsNoMemberAnyMore) {
+  start(kPerformance, 3);
+  run(100);
+  isolate(1);
+  ASSERT_TRUE(writes(1));
+  cluster_->crash(1);
+  cluster_->heal();
+  run(1500);
+  cluster_->change(2, testing::make_configuration({2, 3}, {}), true);
+  run(500);
+  ASSERT_EQ(cluster_->appointment().members.voters.size(), 2U);
+  cluster_->restart(1);
+  run(1000);
+  EXPECT_EQ(cluster_->counters().parted, 1U);
+}
+
+TEST_F(Modes, PerformanceInheritsNoEndsFromAPrimaryThatNeverSettled) {
+  start(kPerformance, 2);
+  run(100);
+  const model::EpochEnd kept{status(1).term, status(1).commit};
+  cluster_->crash(2);
+  ASSERT_TRUE(writes(1));
+  cluster_->crash(1);
+  cluster_->restart(1);
+  ASSERT_TRUE(run_until([&] { return cluster_->appointment().ends_of > kept.epoch; }));
+  ASSERT_GT(cluster_->appointment().ends.back().last, kept.last);
+  cluster_->crash(1);
+  cluster_->restart(2);
+  ASSERT_TRUE(run_until([&] { return cluster_->leader() == 2; }));
+  cluster_->set_directory(false);  // before its own ends are there
+  propose(2);
+  run(200);
+  cluster_->compact(2, 0);
+  cluster_->crash(2);
+  run(20);  // its last request is lost as well
+  cluster_->set_directory(true);
+  cluster_->restart(2);
+  run(2000);
+  ASSERT_TRUE(writes(2));
+  EXPECT_EQ(std::ranges::count(cluster_->appointment().ends, kept), 1);
+  cluster_->restart(1);
+  run(1000);
+  EXPECT_EQ(cluster_->counters().parted, 1U);
 }
 
 TEST_F(Modes, EntriesGoAlongTheChainAndTheTailCommitsFirst) {

@@ -5,6 +5,7 @@
 #include "protocol/appointed/appointed.h"
 #include "protocol/core/admission.h"
 #include "protocol/core/lease.h"
+#include "protocol/core/membership.h"
 
 #include <algorithm>
 #include <iterator>
@@ -33,6 +34,23 @@ void Appointed::hear_primary(const Message& message) {
   following_.is_in_line = kept == vouched;
   // Before the epoch is settled, another primary may come that has more.
   if (kept != vouched && (message.flags & kFlagSettled) != 0 && !known_->names(self_)) {
+    facts_.parted_behind = kept;
+  }
+}
+
+// No primary speaks to a copy that was replaced while it was away. Members change only in a settled
+// epoch, so what the appointment says is lost is lost for good.
+void Appointed::compare_as_outsider() {
+  const model::Configuration& members = known_->members;
+  const bool is_member = find_member(members.voters, self_) != nullptr ||
+                         find_member(members.learners, self_) != nullptr;
+  // The appointment may be older than this copy: then its ends say nothing about this log.
+  const bool is_covered = log_.term_at(log_.last()) < known_->ends_of;
+  if (!answers_ahead() || is_member || !is_covered || following_.is_in_line || installing_) {
+    return;
+  }
+  const model::LogIndex vouched = vouched_for();
+  if (const model::LogIndex kept = kept_by_primary(vouched); vouched > stable_ && kept != vouched) {
     facts_.parted_behind = kept;
   }
 }

@@ -204,8 +204,11 @@ bool Appointed::is_ready_for(const model::Configuration& members,
     }
     serving += peer.counts && !is_failing(peer) ? 1 : 0;
   }
-  return backups.size() >=
-         std::min(serving, model::backups_wanted(known_->rules, members.voters.size()));
+  const std::size_t wanted = model::backups_wanted(known_->rules, members.voters.size());
+  // There one more voter may be one more backup without which nothing is committed.
+  const bool needs_all =
+      has_mode(model::BackupMode::protection) && serving >= known_->backups_wanted();
+  return backups.size() >= (needs_all ? wanted : std::min(serving, wanted));
 }
 
 void Appointed::reconsider() {
@@ -220,13 +223,14 @@ void Appointed::reconsider() {
   if (asked_ != nullptr || transfer_.is_under_way()) {
     return;
   }
+  // Who is left out judges by the ends what it has lost: they have to be final by then.
+  const bool changes = leading_.change && (!answers_ahead() || is_settled());
   const model::Configuration& members =
-      leading_.change ? *leading_.change->target : known_->members;
+      leading_.change && changes ? *leading_.change->target : known_->members;
   choose_joiners(members);
   std::vector<model::NodeId> backups = next_backups(members);
   const bool owes_ends = answers_ahead() && known_->ends_of != hard_.term;
-  if (leading_.change ? !is_ready_for(members, backups)
-                      : backups == known_->backups && !owes_ends) {
+  if (changes ? !is_ready_for(members, backups) : backups == known_->backups && !owes_ends) {
     return;
   }
   model::Appointment next = *known_;

@@ -154,7 +154,9 @@ void Appointed::advance_commit() {
   }
   const bool has_backups = !has_mode(model::BackupMode::protection) ||
                            known_->backups.size() >= known_->backups_wanted();
-  if (held > stable_ && held >= leading_.first_of_epoch && has_backups) {
+  // What is stable may be trimmed, and then later primaries go by the ends that are recorded.
+  const bool has_ends = !answers_ahead() || known_->ends_of == hard_.term;
+  if (held > stable_ && held >= leading_.first_of_epoch && has_backups && has_ends) {
     for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= held; i = i.next()) {
       leading_.unstable_bytes -= log_.bytes_at(i) + kEntryOverheadBytes;
     }

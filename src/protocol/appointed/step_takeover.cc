@@ -54,6 +54,7 @@ void Appointed::on(const AppointmentKnown& event) {
     compose(known_->primary, MessageKind::look);
   }
   if (!leads_) {
+    compare_as_outsider();
     watch();
     return;
   }
