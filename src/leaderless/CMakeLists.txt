@@ -50,9 +50,16 @@ ostraka_module(
     internal/rows.h
     internal/shelf.h
     internal/stored_state.h
+    internal/sync_watch.h
   DEPS base model port codec protocol/core protocol/ring peer router
   EXTERNAL fmt::fmt
-  TESTS owners_test.cc quorum_test.cc record_test.cc stored_state_test.cc
+  TESTS
+    key_commands_test.cc
+    owners_test.cc
+    quorum_test.cc
+    record_test.cc
+    stored_state_test.cc
+    sync_watch_test.cc
   TEST_DEPS engine_memory sim_ports wal
   TEST_EXTERNAL rapidcheck
   FUZZ formats_fuzz.cc)

@@ -150,6 +150,37 @@ bool has_room_beside(const Record& record, const Seen& replaced, std::size_t byt
   return siblings <= kSiblingsMax && bytes <= kSiblingBytesMax;
 }
 
+Stamp stamp_at(std::int64_t ms) {
+  return static_cast<Stamp>(std::max<std::int64_t>(ms, 0)) * kStampsPerMs;
+}
+
+std::size_t actors_with(Seen seen, const Seen& other) {
+  for (const Dot dot : other.latest) {
+    seen.add(dot);
+  }
+  return seen.latest.size();
+}
+
+// Anybody can compute the check of a context. Empty: it may be merged.
+base::ByteView objection_to(const Record& context, const Record& record, const Writing& writing) {
+  // The writer's stamps, of all keys, go on from there.
+  if (context.highest_stamp() >
+      std::max(record.highest_stamp(), stamp_at(writing.now_ms + writing.clocks_apart_ms))) {
+    return "ERR the context is too far ahead of this node's clock";
+  }
+  // A share that was collected would return with less than its actor had counted, who would go on
+  // from there.
+  if (!std::ranges::includes(record.tallies, context.tallies, {}, &Tally::first, &Tally::first)) {
+    return "ERR the context is of a counter that these copies do not have: read the key again "
+           "with OSTRAKA.GET";
+  }
+  if (context.seen.latest.size() > std::max(kActorsMax, record.seen.latest.size()) ||
+      actors_with(record.seen, context.seen) > std::max(kActorsMax, record.seen.latest.size())) {
+    return "ERR the context names too many writers: read the key again with OSTRAKA.GET";
+  }
+  return {};
+}
+
 bool set_value(const codec::Operation& operation, const Writing& writing, Record& record,
                codec::ResultWriter& results) {
   if (operation.value.size() > kValueBytesMax) {
@@ -160,6 +191,9 @@ bool set_value(const codec::Operation& operation, const Writing& writing, Record
     std::optional<Record> context = read_context(operation);
     if (!context.has_value()) {
       return refuse_write(results, "ERR this is no context that OSTRAKA.GET gave for this key");
+    }
+    if (const base::ByteView error = objection_to(*context, record, writing); !error.empty()) {
+      return refuse_write(results, error);
     }
     if (is_alive && !has_room_beside(record, context->seen, operation.value.size())) {
       return refuse_write(results,
@@ -194,8 +228,7 @@ bool add_to_counter(std::int64_t amount, const Writing& writing, Record& record,
     return false;
   }
   if (!is_alive) {
-    record.clear();
-    record.lifetime = {writing.dot.stamp, 0};
+    bury(record);
   }
   // A tally that was collected here may come back from another copy: only the newest goes on.
   const auto own = std::find_if(
@@ -264,6 +297,20 @@ bool carry_out(const codec::Operation& operation, const Writing& writing, Record
   }
   return operation.code == OpCode::remove ? remove_key(writing, record, results)
                                           : change_lifetime(operation, writing, record, results);
+}
+
+bool bury(Record& record) {
+  const bool changes = record.has_content() || record.lifetime.deadline_ms != 0;
+  record.clear();
+  if (record.lifetime.deadline_ms != 0) {
+    // Just above this deadline: one that was set later and is not known here still counts.
+    record.lifetime = {record.lifetime.stamp + 1, 0};
+  }
+  return changes;
+}
+
+bool is_behind_clock(const Record& record, std::int64_t now_ms) {
+  return record.highest_stamp() < stamp_at(now_ms);
 }
 
 std::optional<Stamp> floor_for(const Seen& seen, Stamp limit) {

@@ -19,11 +19,14 @@ inline constexpr std::size_t kValueBytesMax = 4U << 20;
 // A write that would leave more, or more bytes of them, is refused.
 inline constexpr std::size_t kSiblingsMax = 64;
 inline constexpr std::size_t kSiblingBytesMax = 16U << 20;
+// A context that would bring a record to more actors is refused.
+inline constexpr std::size_t kActorsMax = 1'024;
 
 struct Writing {
   Dot dot;  // above Record::highest_stamp(); of writes only
   std::int64_t now_ms = 0;
   model::ConflictRule rule = model::ConflictRule::siblings;
+  std::int64_t clocks_apart_ms = 0;  // no other node's clock is further ahead
 };
 
 // Whether it needs no more than one key, and no agreement on what that holds.
@@ -32,6 +35,12 @@ struct Writing {
 // Writes one result. True: the record has changed. Requires is_of_one_key().
 bool carry_out(const codec::Operation& operation, const Writing& writing, Record& record,
                codec::ResultWriter& results);
+
+// Makes it a tombstone without a deadline, which would end a later counter that has not seen it.
+// False: it was one.
+bool bury(Record& record);
+// Whether a write by this clock is later than all of the record, even if it has not read that.
+[[nodiscard]] bool is_behind_clock(const Record& record, std::int64_t now_ms);
 
 // The floor that would leave only a few actors in `seen`, and none go that wrote after `limit`.
 // None while they are few anyway.

@@ -73,6 +73,8 @@ bool rises(const Items& items, Order order) {
   return std::ranges::adjacent_find(items, std::ranges::greater_equal(), order) == items.end();
 }
 
+}  // namespace
+
 bool is_well_formed(const Record& record) {
   const Seen& seen = record.seen;
   return record != Record() && record.lifetime.deadline_ms >= 0 &&
@@ -86,8 +88,6 @@ bool is_well_formed(const Record& record) {
          std::ranges::all_of(
              record.tallies, [](const Tally& each) { return each.cleared <= each.counted; });
 }
-
-}  // namespace
 
 bool Seen::covers(Dot dot) const {
   const auto at = std::ranges::lower_bound(latest, dot.actor, {}, &Dot::actor);

@@ -94,6 +94,8 @@ struct Record {
 // Returns how many values have given way to a write that had not seen them: none with siblings.
 std::size_t merge(Record& into, Record other, model::ConflictRule rule);
 
+// Whether decode_record() would take it; not of Record{}.
+[[nodiscard]] bool is_well_formed(const Record& record);
 // Equal records give equal bytes, and Record{} gives none.
 [[nodiscard]] std::string encode(const Record& record);
 // Errors: malformed, format_unknown.

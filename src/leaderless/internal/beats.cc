@@ -12,7 +12,9 @@ namespace ostraka::leaderless {
 
 void Beats::send() {
   context_.liveness.on_own_beat();
-  const bool is_known = context_.shelf.write_out().has_value();
+  // Trees have only what is durable: a stray may wait behind a disk that hangs.
+  const bool hangs = syncs_.hangs(context_.now(), context_.shelf.last(), context_.shelf.durable());
+  const bool is_known = context_.shelf.write_out().has_value() && !hangs;
   std::string reports;
   for (const auto& [id, keyspace] : context_.keyspaces) {
     const bool has_strays = !is_known || partitions_with_strays(context_, keyspace) > 0;

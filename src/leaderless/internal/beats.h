@@ -5,6 +5,7 @@
 #pragma once
 
 #include "leaderless/internal/context.h"
+#include "leaderless/internal/sync_watch.h"
 #include "leaderless/messages.h"
 #include "model/ids.h"
 
@@ -26,6 +27,7 @@ class Beats {
   [[nodiscard]] bool has_been_filled(const Keyspace& keyspace) const;
 
   Context& context_;
+  SyncWatch syncs_;
   std::map<model::NodeId, bool> has_far_clock_;
 };
 

@@ -396,7 +396,8 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   }
   const Writing writing{.dot = context_.next_dot(keyspace, run.partition, run.record),
                         .now_ms = context_.wall_ms(),
-                        .rule = rule};
+                        .rule = rule,
+                        .clocks_apart_ms = context_.options.actor_age.as_milliseconds()};
   codec::ResultWriter results(run.results);
   if (!carry_out(operation, writing, run.record, results)) {
     return false;
@@ -404,6 +405,9 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   if (run.floor.has_value() && context_.is_calm(keyspace)) {
     run.record.seen.raise_floor(*run.floor);
     ++context_.counters.folded;
+  }
+  if (!is_well_formed(run.record)) {
+    return base::fail(base::ErrorCode::malformed, "the record that this write would leave");
   }
   keyspace.writer.last = run.record.highest_stamp();
   run.kept.bytes = encode(run.record);

@@ -2,6 +2,7 @@
 
 #include "base/planted_bug.h"
 #include "leaderless/internal/responder.h"
+#include "leaderless/key_commands.h"
 #include "leaderless/merkle_tree.h"
 
 #include <algorithm>
@@ -74,7 +75,8 @@ base::Status Reaper::check_next(const Keyspace& keyspace) {
     OSTRAKA_ASSIGN(const Kept* const kept, context_.shelf.find(keyspace.id(), grave.key));
     const std::uint64_t due = due_of(kept->bytes);
     grave.hash = kept->hash;
-    grave.is_everywhere = due != 0 && due < end && kept->ticket <= context_.shelf.durable();
+    grave.is_everywhere = due != 0 && due < end && kept->ticket <= context_.shelf.durable() &&
+                          may_forget(context_, *kept);
   }
   checking_ = std::move(batch);
   id_ = context_.next_id(Asker::reaper);
@@ -144,10 +146,9 @@ base::Result<bool> Reaper::bury_expired(const Keyspace& keyspace, const Grave& g
     return true;
   }
   OSTRAKA_ASSIGN(Record record, decode_record(kept->bytes));
-  if (!record.has_content()) {
+  if (!bury(record)) {
     return false;
   }
-  record.clear();
   const std::string tombstone = encode(record);
   OSTRAKA_TRY(context_.shelf.put(keyspace.id(), grave.key, tombstone));
   for (const model::NodeId owner : keyspace.owners.now(partition_of(grave.key))) {

@@ -1,6 +1,7 @@
 #include "leaderless/internal/responder.h"
 
 #include "codec/position.h"
+#include "leaderless/key_commands.h"
 #include "leaderless/merkle_tree.h"
 
 #include <algorithm>
@@ -37,7 +38,7 @@ base::Status answer_check(Context& context, model::NodeId from, const Message& r
   Ticket ticket = 0;
   for (const Pair& pair : *pairs) {
     OSTRAKA_ASSIGN(const Kept* const kept, context.shelf.find(request.keyspace, pair.key));
-    are_equal.push_back(kept->hash == hash_in(pair) ? 1 : 0);
+    are_equal.push_back(kept->hash == hash_in(pair) && may_forget(context, *kept) ? 1 : 0);
     ticket = std::max(ticket, kept->ticket);
   }
   context.answer(from, ticket, {.id = request.id, .body = are_equal});
@@ -169,6 +170,11 @@ base::Result<Ticket> merge_all(Context& context, const Keyspace& keyspace, base:
     last = std::max(last, ticket);
   }
   return last;
+}
+
+bool may_forget(const Context& context, const Kept& kept) {
+  const base::Result<Record> record = decode_record(kept.bytes);
+  return record.has_value() && is_behind_clock(*record, context.wall_ms());
 }
 
 base::Result<bool> forget(Context& context, Keyspace& keyspace, base::ByteView key,

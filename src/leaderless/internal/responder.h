@@ -20,5 +20,7 @@ namespace ostraka::leaderless {
 // The record goes if it has this hash.
 [[nodiscard]] base::Result<bool> forget(Context& context, Keyspace& keyspace, base::ByteView key,
                                         std::uint64_t hash);
+// Whether writes here would be later than it, also after a restart: another owner may give it back.
+[[nodiscard]] bool may_forget(const Context& context, const Kept& kept);
 
 }  // namespace ostraka::leaderless
