@@ -13,6 +13,7 @@ constexpr const char* kReturnsLatest =
 constexpr const char* kTakeover =
     "once its lease has run out and databases 0 to 15, which need a majority of their voters for "
     "it, have recorded the change";
+constexpr const char* kNoHeir = "; the shards that it served alone, until it is back";
 
 // "1 copy", "2 copies"
 std::string copies_in_words(int copies) {
@@ -46,7 +47,8 @@ Promises promises_of_backups(int copies, const model::Replication& chosen) {
       chosen.synchronous == 0 ? backups : std::min<int>(chosen.synchronous, backups);
   const std::string write = fmt::format(
       "the primary and {} have it on disk",
-      backups == 1 ? "its backup" : fmt::format("{} of its {} backups", waited_for, backups));
+      backups == 1 ? "its backup"
+                   : fmt::format("{} of its {} backups, named beforehand,", waited_for, backups));
   const std::string takeover =
       fmt::format("the shards whose primary it was: a backup takes over {}", kTakeover);
   switch (chosen.mode) {
@@ -57,28 +59,32 @@ Promises promises_of_backups(int copies, const model::Replication& chosen) {
               .outage = fmt::format("{}; a shard with fewer than {}, until it has them again",
                                     takeover, copies_in_words(waited_for + 1))};
     case model::BackupMode::availability:
-      return {.write = write + "; the primary only, while it is alone",
+      return {.write = write + "; fewer, down to the primary alone, while backups are away",
               .read = kReturnsLatest,
               .loss = nothing_lost_with(waited_for) +
                       "; what a primary answered alone, if its disk is lost before a backup has "
                       "caught up",
-              .outage = fmt::format("{}; a primary waits {} ms for backups, then goes on alone",
-                                    takeover, chosen.alone_after_ms)};
+              .outage = fmt::format("{}; a primary waits {} ms for backups, then goes on alone{}",
+                                    takeover, chosen.alone_after_ms, kNoHeir)};
     case model::BackupMode::performance:
       break;
   }
   return {.write = "the primary has it on disk",
           .read = "the latest answered write, but for those that a takeover has lost",
           .loss = "the last writes of its primaries, which no backup had yet",
-          .outage = takeover};
+          .outage = fmt::format("{}; reads, until a lost backup is left out{}", takeover, kNoHeir)};
 }
 
 Promises promises_of_chain(int copies) {
-  return {
-      .write = fmt::format("all {} copies have it on disk, from the head to the tail", copies),
-      .read = kReturnsLatest,
-      .loss = nothing_lost_with(copies - 1),
-      .outage = fmt::format("the shards of which it had a copy: the chain closes {}", kTakeover)};
+  return {.write = fmt::format("all {} copies have it on disk, from the head to the tail; fewer, "
+                               "down to the head alone, while the chain is closed",
+                               copies),
+          .read = kReturnsLatest,
+          .loss = nothing_lost_with(copies - 1) +
+                  "; what a shorter chain answered, if all its disks are lost before another copy "
+                  "has caught up",
+          .outage = fmt::format("the shards of which it had a copy: the chain closes {}{}",
+                                kTakeover, kNoHeir)};
 }
 
 Promises promises_of_quorums(int copies, const model::Replication& chosen) {
