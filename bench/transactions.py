@@ -35,12 +35,12 @@ def create(system: Any, cuts: str) -> None:
 
 
 def apart(args: argparse.Namespace) -> None:
-    def each(verb: str, letters: list[str], clients: int, *flags: object) -> Any:
+    def each(verb: str, letters: list[str], clients: int) -> Any:
         value = " __value__" if verb == "MSET" else ""
         words = " ".join(f"{letter}__key__{value}" for letter in letters)
         return lambda: shards.measure(system, lambda: [
             shards.begin(system.ports, shards.DATABASE, "--duration", args.seconds, "--clients",
-                         clients, "--command", f"{verb} {words}", *flags)])
+                         clients, "--command", f"{verb} {words}")])
 
     with shards.cluster(args) as system:
         create(system, "bcdefghij")
@@ -48,11 +48,6 @@ def apart(args: argparse.Namespace) -> None:
             for clients in (CLIENTS, 1):
                 ways = {"one shard": each(verb, ["a", "aa"], clients),
                         "two shards": each(verb, ["a", "b"], clients)}
-                if verb == "MSET" and clients == CLIENTS:
-                    # Clients that never pause wait three times as long at a third of the rate.
-                    third = round(ways["one shard"]()["rate"] / 3)
-                    ways["two shards, asked for a third of the first one's rate"] = each(
-                        verb, ["a", "b"], clients, "--rate", third)
                 if verb == "MGET":
                     ways["ten keys, ten shards"] = each(verb, list("abcdefghij"), clients)
                 shards.in_turn(args, f"{verb}, {clients} clients", ways)
