@@ -41,6 +41,8 @@ TEST_F(Leaderless, RefusesByNameWhatNeedsAgreementOrOtherTypes) {
     EXPECT_THAT(say(0, line), HasSubstr("is refused in a leaderless keyspace")) << line;
   }
   const auto apart = HasSubstr("takes no part in transactions");
+  EXPECT_THAT(pipeline(1, {"SELECT 0", "SWAPDB 0 23", "SWAPDB 23 1"}),
+              ElementsAre("OK", apart, apart));
   const std::string script = "EVAL \"redis.call('select', 23) return redis.call('del', 'a')\" 0";
   EXPECT_THAT(
       pipeline(0, {"MULTI", "SET a 1", "EXEC", "OSTRAKA.BEGIN", "SET a 1", "OSTRAKA.COMMIT"}),

@@ -155,6 +155,9 @@ bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
   if (!first || !second) {
     return plan.fail(first ? second.error() : first.error());
   }
+  if (first->is_leaderless() || second->is_leaderless()) {
+    return plan.fail(kNoLeaderlessTransaction);
+  }
   if ((first->is_cut() || second->is_cut()) && !spans_shards(context.server)) {
     return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
   }

@@ -15,8 +15,8 @@
 namespace ostraka::gateway::resp {
 
 inline constexpr std::string_view kNoLeaderlessTransaction =
-    "ERR a leaderless keyspace takes no part in transactions, scripts, COPY or MOVE: nothing "
-    "orders its writes";
+    "ERR a leaderless keyspace takes no part in transactions, scripts, COPY, MOVE or SWAPDB: "
+    "nothing orders its writes";
 
 // Of a client that has chosen such a keyspace. Empty: the command may run.
 [[nodiscard]] std::string refusal_of_leaderless(const ServerContext& server,
