@@ -23,6 +23,18 @@ bool was_done_by_shard(const Slot& slot) {
                        handler_of(slot.id).job != nullptr);
 }
 
+// A key that is watched earlier is watched all the better, and reads in other shards have no order.
+bool may_pass_a_read(const ServerContext& server, const Slot& slot) {
+  if (slot.id == CommandId::watch) {
+    return true;
+  }
+  if (slot.command.empty() || !slot.read_only || may_use_other_databases(slot.id)) {
+    return false;
+  }
+  const model::KeyspaceId keyspace = codec::first_keyspace(slot.command.view());
+  return model::is_partitioned(keyspace) && !has_moved(server, keyspace);
+}
+
 }  // namespace
 
 // True: the request stays in the stream, and is presented again.
@@ -119,12 +131,14 @@ void Connection::send_stranded() {
       session_->in_flight() == 0 &&
       (running_.job == nullptr || running_.slot->is_stranded || has_long_reply());
   std::vector<Slot*> slots;
-  std::size_t overtaken = 0;
+  std::size_t overtaken = 0;  // so many of them
+  std::size_t overtaken_reads = 0;
   for (Slot* slot = pipeline_.first(); is_at_rest && slot != nullptr; slot = slot->next) {
     if (slot->is_stranded) {
       slots.push_back(slot);
     } else if (was_done_by_shard(*slot)) {
       overtaken = slots.size();
+      overtaken_reads = may_pass_a_read(server_, *slot) ? overtaken_reads : slots.size();
     }
   }
   stranded_timer_->arm(now + kStrandedLook);
@@ -137,7 +151,8 @@ void Connection::send_stranded() {
       return;
     }
     std::optional<std::string> command = relocate(server_, slot.command.view());
-    if (i < overtaken || now >= slot.deadline || !command.has_value()) {
+    if (i < (slot.read_only ? overtaken_reads : overtaken) || now >= slot.deadline ||
+        !command.has_value()) {
       slot.deadline = now;  // so it is not stranded again
       on_complete(slot, base::fail(base::ErrorCode::database_moves));
     } else {
