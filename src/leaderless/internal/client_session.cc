@@ -92,7 +92,8 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
 void ClientSession::on_done(Calls::iterator pending, std::size_t index,
                             base::Result<std::string> results, router::Reached reached) {
   router::Call& call = *pending->call;
-  if (results.has_value() && (pending->result_bytes += results->size()) > kResultBytesMax) {
+  pending->result_bytes += results.has_value() ? results->size() : 0;
+  if (results.has_value() && pending->result_bytes > kResultBytesMax) {
     results = base::fail(base::ErrorCode::too_large, "the reply");
   }
   if (results.has_value()) {

@@ -229,6 +229,7 @@ void Appointed::on(const PeerUnreachable& event) {
 }
 
 const model::Configuration& Appointed::configuration() const {
+  // NOLINTNEXTLINE(clang-analyzer-core.uninitialized.UndefReturn): a log always has one
   return known_ != nullptr ? known_->members : *log_.configuration().configuration;
 }
 

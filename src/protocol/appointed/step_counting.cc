@@ -225,6 +225,7 @@ void Appointed::reconsider() {
   }
   // Who is left out judges by the ends what it has lost: they have to be final by then.
   const bool changes = leading_.change && (!answers_ahead() || is_settled());
+  // NOLINTNEXTLINE(clang-analyzer-core.NullDereference): a primary knows its appointment
   const model::Configuration& members =
       leading_.change && changes ? *leading_.change->target : known_->members;
   choose_joiners(members);
