@@ -17,7 +17,7 @@ using router::ConsistencyKind;
 
 constexpr std::int64_t kSessionWindowMsMax = 3'600'000;
 
-// Says to the router what the means ask for now.
+// Tells the router who may answer the session's reads: any copy by the token, or the leader.
 void place_session_reads(ServerContext& server, ClientSession& session) {
   router::SessionMark& mark = session.mark;
   mark.binds_copies = session.means == SessionMeans::token;
