@@ -9,6 +9,7 @@ ostraka_module(
     internal/coordinator.cc
     internal/hand_off.cc
     internal/journal.cc
+    internal/kept_cache.cc
     internal/key_walk.cc
     internal/outbox.cc
     internal/reaper.cc
@@ -43,6 +44,7 @@ ostraka_module(
     internal/coordinator.h
     internal/hand_off.h
     internal/journal.h
+    internal/kept_cache.h
     internal/key_walk.h
     internal/outbox.h
     internal/reaper.h
@@ -54,6 +56,7 @@ ostraka_module(
   DEPS base model port codec protocol/core protocol/ring peer router
   EXTERNAL fmt::fmt
   TESTS
+    kept_cache_test.cc
     key_commands_test.cc
     owners_test.cc
     quorum_test.cc

@@ -3,6 +3,7 @@
 // Threads: one reactor. Ownership: all of it outlives the service.
 #pragma once
 
+#include "base/budget.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "model/ids.h"
@@ -15,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <vector>
 
 namespace ostraka::leaderless {
@@ -39,6 +41,8 @@ class Host {
   [[nodiscard]] virtual bool has_room() const = 0;
   // The engine is about to be replaced, by one with an earlier state.
   [[nodiscard]] virtual bool is_damaged() const = 0;
+  // The memory for records that were used lately, which the shards' caches take from as well.
+  [[nodiscard]] virtual base::Budget* record_budget() = 0;
 };
 
 struct Environment {
@@ -52,10 +56,11 @@ struct Environment {
 };
 
 struct Options {
-  // Records that were used lately. Less: more writes have to read the engine first.
-  std::size_t cache_bytes = 64U << 20;
+  // Of records that were used lately, whatever the host's budget allows. Less: more writes have to
+  // read the engine first.
+  std::size_t cache_bytes = std::numeric_limits<std::size_t>::max();
   // Of the journal, which is in memory as well. More: fewer checkpoints, a longer restart.
-  std::size_t checkpoint_bytes = 32U << 20;
+  std::size_t checkpoint_bytes = 48U << 20;
   base::Duration checkpoint_age = base::Duration::seconds(60);
   // Between two comparisons with the same node. Longer: what a copy has missed stays so for longer.
   base::Duration repair_interval = base::Duration::seconds(2);

@@ -3,10 +3,16 @@
 #include <utility>
 
 namespace ostraka::leaderless {
+namespace {
+
+constexpr unsigned kUnhurriedBit = 0x80;  // of the kind
+
+}  // namespace
 
 void append_message(std::string& frame, const Message& message) {
   base::Writer out(frame);
-  out.u8(static_cast<std::uint8_t>(message.kind));
+  out.u8(static_cast<std::uint8_t>(std::to_underlying(message.kind) |
+                                   (message.is_unhurried ? kUnhurriedBit : 0)));
   out.u64(message.id);
   out.u32(message.keyspace.value());
   out.varint(message.epoch);
@@ -16,12 +22,14 @@ void append_message(std::string& frame, const Message& message) {
 }
 
 bool take_message(base::Reader& frame, Message& message) {
-  const std::uint8_t kind = frame.u8();
+  const std::uint8_t first = frame.u8();
+  const auto kind = static_cast<std::uint8_t>(first & ~kUnhurriedBit);
   if (kind < static_cast<std::uint8_t>(Kind::done) ||
       kind > static_cast<std::uint8_t>(Kind::records)) {
     return false;
   }
   message.kind = static_cast<Kind>(kind);
+  message.is_unhurried = kind != first;
   message.id = frame.u64();
   message.keyspace = model::KeyspaceId(frame.u32());
   message.epoch = frame.varint();

@@ -49,6 +49,8 @@ struct Message {
   std::uint64_t number = 0;
   base::ByteView key = {};
   base::ByteView body = {};
+  // The quorum is expected without it: it, and its answer, may wait a moment for company.
+  bool is_unhurried = false;
   friend bool operator==(const Message&, const Message&) = default;
 };
 

@@ -11,7 +11,9 @@
 #include "leaderless/merkle_tree.h"
 
 #include <algorithm>
+#include <array>
 #include <map>
+#include <span>
 #include <utility>
 
 namespace ostraka::leaderless {
@@ -19,6 +21,8 @@ namespace {
 
 constexpr base::Duration kServiceLook = base::Duration::milliseconds(50);
 constexpr unsigned kLooksOfBeat = 2;
+// Of a frame: their records are fetched from memory side by side.
+constexpr std::size_t kMessagesAtOnce = 16;
 
 }  // namespace
 
@@ -251,7 +255,7 @@ void Service::Impl::stop() {
   anti_entropy_.stop();
   hand_off_.stop();
   coordinator.stop();
-  context.outbox.flush();
+  context.outbox.flush_unhurried();
 }
 
 Service::Service(const Environment& environment, const Options& options)
@@ -278,8 +282,16 @@ std::unique_ptr<router::Session> Service::open_session() {
 void Service::on_frame(model::NodeId from, base::ByteView body) {
   impl_->context.liveness.on_heard(from);
   base::Reader frame(body);
-  for (Message message; take_message(frame, message);) {
-    impl_->on_message(from, message);
+  std::array<Message, kMessagesAtOnce> messages;
+  for (std::size_t count = messages.size(); count == messages.size();) {
+    for (count = 0; count < messages.size() && take_message(frame, messages.at(count));) {
+      ++count;
+    }
+    const std::span<const Message> taken = std::span(messages).first(count);
+    impl_->context.shelf.expect(taken);
+    for (const Message& message : taken) {
+      impl_->on_message(from, message);
+    }
   }
 }
 

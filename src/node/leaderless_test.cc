@@ -232,5 +232,17 @@ TEST_F(Leaderless, ADroppedKeyspaceLeavesNothingAlsoAtANodeThatWasAway) {
   EXPECT_EQ(say(client_of(2), "DBSIZE"), "0");
 }
 
+TEST_F(Leaderless, TheShardsGetBackTheMemoryOfAKeyspaceThatIsDropped) {
+  begin(3);
+  const base::Budget& records = machines_[0]->node->store()->record_budget();
+  constexpr std::size_t kValueBytes = 20'000;
+  const std::size_t with_it = records.used() + 50 * kValueBytes;
+  ASSERT_THAT(pipeline(0, numbered("SET", 0, 50, " " + std::string(kValueBytes, 'v'))), Each("OK"));
+  EXPECT_GT(records.used(), with_it);
+  ASSERT_THAT(post(0, "keyspace/drop", R"({"name":"carts"})"), HasSubstr("dropped"));
+  wait(Duration::seconds(1));
+  EXPECT_LT(records.used(), with_it - 25 * kValueBytes);
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing

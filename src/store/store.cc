@@ -103,6 +103,8 @@ DiskUse Store::disk_use() const { return impl_->checkpoints().disk_use(); }
 
 bool Store::lacks_room() const { return impl_->checkpoints().lacks_room(); }
 
+base::Budget& Store::record_budget() { return impl_->record_budget(); }
+
 bool Store::is_damaged() const { return impl_->is_damaged(); }
 
 StoreStatus Store::status() const { return impl_->status(); }

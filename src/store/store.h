@@ -8,6 +8,7 @@
 // Ownership: owns replicas; what Environment names must outlive the store.
 #pragma once
 
+#include "base/budget.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "kv/state_machine.h"
@@ -279,7 +280,8 @@ class Store final {
 
   [[nodiscard]] StoreStatus status() const;
   [[nodiscard]] DiskUse disk_use() const;
-  [[nodiscard]] bool lacks_room() const;  // writes would eat into the reserve of the disk
+  [[nodiscard]] bool lacks_room() const;        // writes would eat into the reserve of the disk
+  [[nodiscard]] base::Budget& record_budget();  // of SharedBytes::records
   [[nodiscard]] bool is_damaged() const;
 
  private:

@@ -20,7 +20,7 @@ Context::Context(const Environment& environment_given, const Options& options_gi
       options(options_given),
       prng(environment.seed),
       liveness(environment.self),
-      outbox(environment.transport, signals.added),
+      outbox(environment.executor, environment.transport, signals.added),
       shelf(environment, options, std::move(signals)),
       actor(new_actor()),
       requests(prng.next() >> kRequestHeadroomBits),

@@ -282,6 +282,8 @@ void Coordinator::ask_others(At at, const Keyspace& keyspace) {
     question.number = run.kept.hash;
   } else {
     question.body = run.kept.bytes;
+    const Seat* const own = run.quorum.find(context_.self());
+    question.is_unhurried = own != nullptr && run.quorum.needs_only(*own);
   }
   for (Seat& seat : run.quorum.seats()) {
     if (seat.answer == Answer::unasked && seat.is_live) {

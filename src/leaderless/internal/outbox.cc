@@ -9,49 +9,80 @@ constexpr std::size_t kFrameBytesUsual = 256U << 10;
 // While the disk hangs.
 constexpr std::size_t kHeldBytesMax = 32U << 20;
 
+// Longer: fewer frames and wake-ups; copies are behind for longer, and a write whose coordinator's
+// disk hangs waits so long for the others, in each direction.
+constexpr base::Duration kUnhurriedDelay = base::Duration::milliseconds(2);
+
 }  // namespace
 
+Outbox::Outbox(port::Executor& executor, peer::Transport& transport, std::function<void()> added)
+    : executor_(executor),
+      transport_(transport),
+      added_(std::move(added)),
+      timer_(executor.make_timer([this] { flush_unhurried(); })) {}
+
 void Outbox::send(model::NodeId to, const Message& message) {
-  std::string& frame = frames_[to];
-  append_message(frame, message);
-  if (frame.size() >= kFrameBytesUsual) {
+  Frame& frame = frames_[to];
+  append_message(frame.messages, message);
+  note_added(frame, !message.is_unhurried);
+  if (frame.messages.size() >= kFrameBytesUsual) {
     flush(to, frame);
   }
-  added_();
 }
 
 void Outbox::send_when_durable(Ticket ticket, model::NodeId to, const Message& message) {
   if (held_bytes_ < kHeldBytesMax) {
-    std::string& held = held_[{ticket, to}];
-    held_bytes_ -= held.size();
-    append_message(held, message);
-    held_bytes_ += held.size();
+    Frame& held = held_[{ticket, to}];
+    held_bytes_ -= held.messages.size();
+    append_message(held.messages, message);
+    held_bytes_ += held.messages.size();
+    held.is_due = held.is_due || !message.is_unhurried;
   }
 }
 
 void Outbox::on_durable(Ticket durable) {
   for (; !held_.empty() && held_.begin()->first.first <= durable; held_.erase(held_.begin())) {
-    const auto& [to, messages] = *held_.begin();
-    frames_[to.second] += messages;
-    held_bytes_ -= messages.size();
+    const auto& [to, held] = *held_.begin();
+    Frame& frame = frames_[to.second];
+    frame.messages += held.messages;
+    held_bytes_ -= held.messages.size();
+    note_added(frame, held.is_due);
+  }
+}
+
+void Outbox::note_added(Frame& frame, bool is_due) {
+  if (is_due) {
+    frame.is_due = true;
     added_();
+  } else if (!std::exchange(is_armed_, true)) {
+    timer_->arm(executor_.now() + kUnhurriedDelay);
   }
 }
 
 void Outbox::flush() {
   for (auto& [to, frame] : frames_) {
-    if (!frame.empty()) {
+    if (frame.is_due) {
       flush(to, frame);
     }
   }
 }
 
-void Outbox::flush(model::NodeId to, std::string& frame) {
+void Outbox::flush_unhurried() {
+  is_armed_ = false;
+  for (auto& [to, frame] : frames_) {
+    if (!frame.messages.empty()) {
+      flush(to, frame);
+    }
+  }
+}
+
+void Outbox::flush(model::NodeId to, Frame& frame) {
   static_cast<void>(transport_.send_frame(to, peer::Channel::bulk, peer::FrameType::leaderless,
-                                          model::kHomeShard, frame));
-  frame.clear();
-  if (frame.capacity() > 2 * kFrameBytesUsual) {
-    frame.shrink_to_fit();
+                                          model::kHomeShard, frame.messages));
+  frame.is_due = false;
+  frame.messages.clear();
+  if (frame.messages.capacity() > 2 * kFrameBytesUsual) {
+    frame.messages.shrink_to_fit();
   }
 }
 

@@ -1,5 +1,5 @@
 // Messages on their way to other nodes: one frame for each node and turn. Those that promise
-// something wait here until it is durable.
+// something wait here until it is durable; a frame of unhurried ones alone waits for others.
 //
 // What finds no room or no connection is lost; whoever asked asks again. Threads: one reactor.
 #pragma once
@@ -8,10 +8,12 @@
 #include "leaderless/messages.h"
 #include "model/ids.h"
 #include "peer/transport.h"
+#include "port/executor.h"
 
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -20,21 +22,30 @@ namespace ostraka::leaderless {
 class Outbox {
  public:
   // `added`: flush() is due at the end of the turn.
-  Outbox(peer::Transport& transport, std::function<void()> added)
-      : transport_(transport), added_(std::move(added)) {}
+  Outbox(port::Executor& executor, peer::Transport& transport, std::function<void()> added);
 
   void send(model::NodeId to, const Message& message);
   void send_when_durable(Ticket ticket, model::NodeId to, const Message& message);
   void on_durable(Ticket durable);
   void flush();
+  void flush_unhurried();
 
  private:
-  void flush(model::NodeId to, std::string& frame);
+  struct Frame {
+    std::string messages;
+    bool is_due = false;  // at the end of the turn
+  };
 
+  void note_added(Frame& frame, bool is_due);
+  void flush(model::NodeId to, Frame& frame);
+
+  port::Executor& executor_;
   peer::Transport& transport_;
   std::function<void()> added_;
-  std::map<model::NodeId, std::string> frames_;
-  std::map<std::pair<Ticket, model::NodeId>, std::string> held_;
+  std::unique_ptr<port::Timer> timer_;
+  bool is_armed_ = false;
+  std::map<model::NodeId, Frame> frames_;
+  std::map<std::pair<Ticket, model::NodeId>, Frame> held_;
   std::size_t held_bytes_ = 0;
 };
 

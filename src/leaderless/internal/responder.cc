@@ -25,7 +25,8 @@ base::Status answer_with_record(Context& context, model::NodeId from, const Mess
   context.answer(from, request.kind == Kind::peek ? 0 : kept->ticket,
                  {.id = request.id,
                   .number = kept->hash,
-                  .body = kept->hash == request.number ? base::ByteView() : kept->bytes});
+                  .body = kept->hash == request.number ? base::ByteView() : kept->bytes,
+                  .is_unhurried = request.is_unhurried});
   return {};
 }
 
@@ -147,7 +148,7 @@ base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
                        ? context.shelf.merge_in(keyspace.id(), keyspace.definition.conflicts,
                                                 request.key, request.body)
                        : merge_all(context, keyspace, request.body));
-    context.answer(from, ticket, {.id = request.id});
+    context.answer(from, ticket, {.id = request.id, .is_unhurried = request.is_unhurried});
     return {};
   }
   if (request.kind == Kind::check) {

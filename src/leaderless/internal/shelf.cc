@@ -7,10 +7,6 @@
 namespace ostraka::leaderless {
 namespace {
 
-// Beside key and record: nodes of the table, headers of allocations.
-constexpr std::size_t kCachedBytesEach = 160;
-// Of each lookup that misses: more than it adds, so the cache shrinks when it may.
-constexpr std::size_t kEvictionLooks = 4;
 // The reactor writes them itself. More: the engine takes a key for less, and clients wait longer.
 constexpr std::size_t kWriteOutBytes = 128U << 10;
 // Beyond these writes are refused: what the log has not synced, and checkpoints that are overdue.
@@ -27,6 +23,7 @@ Shelf::Shelf(const Environment& environment, const Options& options, Signals sig
       signals_(std::move(signals)),
       journal_(environment.log, [this] { on_durable(); }),
       stored_(environment.engine, journal_),
+      cache_(options.cache_bytes, environment.host.record_budget()),
       checkpoint_at_(environment.executor.now()) {}
 
 base::Status Shelf::open() {
@@ -41,7 +38,7 @@ base::Status Shelf::ready() {
   }
   OSTRAKA_ASSIGN(const bool is_whole, stored_.load());
   if (!is_whole) {
-    evict(0, 2 * arrived_.size());
+    cache_.clear(stored_.written());
     signals_.lost();
   }
   return {};
@@ -65,35 +62,13 @@ Ticket Shelf::durable() const {
 
 base::Result<Kept*> Shelf::fetch(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_TRY(ready());
-  std::string row = record_row(keyspace, key);
-  if (const auto found = cache_.find(row); found != cache_.end()) {
-    found->second.is_used = true;
-    return &found->second.kept;
+  if (Kept* const found = cache_.find(keyspace, key)) {
+    return found;
   }
-  Cached fresh;
-  OSTRAKA_TRY(environment_.engine.get(port::Family::data, row, fresh.kept.bytes));
-  fresh.kept.hash = hash_of(key, fresh.kept.bytes);
-  evict(options_.cache_bytes, kEvictionLooks);
-  cached_bytes_ += kCachedBytesEach + row.size() + fresh.kept.bytes.size();
-  Cache::value_type& added = *cache_.emplace(std::move(row), std::move(fresh)).first;
-  arrived_.push_back(&added);
-  return &added.second.kept;
-}
-
-void Shelf::evict(std::size_t bytes_max, std::size_t looks) {
-  for (; looks > 0 && cached_bytes_ > bytes_max; --looks) {
-    Cache::value_type* const oldest = arrived_.front();
-    arrived_.pop_front();
-    Cached& cached = oldest->second;
-    const bool is_spared = std::exchange(cached.is_used, false) &&
-                           cached_bytes_ - bytes_max <= options_.cache_bytes / 8;
-    if (is_spared || cached.kept.ticket > stored_.written()) {
-      arrived_.push_back(oldest);
-    } else {
-      cached_bytes_ -= kCachedBytesEach + oldest->first.size() + cached.kept.bytes.size();
-      cache_.erase(cache_.find(oldest->first));
-    }
-  }
+  Kept fresh;
+  OSTRAKA_TRY(environment_.engine.get(port::Family::data, record_row(keyspace, key), fresh.bytes));
+  fresh.hash = hash_of(key, fresh.bytes);
+  return &cache_.add(keyspace, key, std::move(fresh), stored_.written());
 }
 
 base::Result<const Kept*> Shelf::find(model::KeyspaceId keyspace, base::ByteView key) {
@@ -133,10 +108,7 @@ Ticket Shelf::replace(Kept& kept, model::KeyspaceId keyspace, base::ByteView key
                              .value = bytes,
                              .flips = kept.hash ^ hash,
                              .due_before = due_of(kept.bytes)});
-  cached_bytes_ += bytes.size() - kept.bytes.size();
-  kept.bytes.swap(bytes);
-  kept.hash = hash;
-  kept.ticket = ticket;
+  cache_.replace(kept, {.bytes = std::move(bytes), .hash = hash, .ticket = ticket});
   return ticket;
 }
 
@@ -169,13 +141,13 @@ void Shelf::on_durable() {
 }
 
 bool Shelf::is_at_rest() const {
-  return journal_.entries().empty() && journal_.last() == journal_.durable();
+  return journal_.entries().empty() && journal_.last() == journal_.durable() && cache_.bytes() == 0;
 }
 
 void Shelf::look() {
   const bool is_written = write_out().has_value();
   is_stalled_ = !is_written || environment_.engine.stats().write_stalled;
-  evict(options_.cache_bytes, arrived_.size() / 16);
+  cache_.give_back(stored_.written(), !stored_.definitions().empty());
   const base::Duration age = environment_.executor.now() - checkpoint_at_;
   const bool is_pressed = journal_.is_full() || !environment_.host.has_room();
   const bool is_due = journal_.bytes() >= options_.checkpoint_bytes ||

@@ -9,25 +9,19 @@
 #include "base/time.h"
 #include "leaderless/environment.h"
 #include "leaderless/internal/journal.h"
+#include "leaderless/internal/kept_cache.h"
 #include "leaderless/internal/rows.h"
 #include "leaderless/internal/stored_state.h"
 #include "leaderless/record.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
-#include <unordered_map>
 
 namespace ostraka::leaderless {
-
-struct Kept {
-  std::string bytes;  // empty: there is no record
-  std::uint64_t hash = 0;
-  Ticket ticket = 0;
-};
 
 class Shelf {
  public:
@@ -47,6 +41,7 @@ class Shelf {
 
   // Never null; valid until the next call of the shelf.
   [[nodiscard]] base::Result<const Kept*> find(model::KeyspaceId keyspace, base::ByteView key);
+  void expect(std::span<const Message> messages) { cache_.expect(messages); }
   // In place of what is there; empty: the record goes.
   [[nodiscard]] base::Result<Ticket> put(model::KeyspaceId keyspace, base::ByteView key,
                                          std::string bytes);
@@ -66,23 +61,16 @@ class Shelf {
   [[nodiscard]] Ticket last() const { return journal_.last(); }
   [[nodiscard]] Ticket durable() const;
   [[nodiscard]] std::uint64_t overwritten() const { return overwritten_; }
-  // The journal has nothing that waits for a checkpoint.
+  // The journal has nothing that waits for a checkpoint, and the cache has given all back.
   [[nodiscard]] bool is_at_rest() const;
   void seal() { journal_.seal(); }
   // Several times a second.
   void look();
 
  private:
-  struct Cached {
-    Kept kept;
-    bool is_used = false;  // since it was last considered for eviction
-  };
-  using Cache = std::unordered_map<std::string, Cached>;
-
   [[nodiscard]] base::Result<Kept*> fetch(model::KeyspaceId keyspace, base::ByteView key);
   Ticket replace(Kept& kept, model::KeyspaceId keyspace, base::ByteView key, std::string bytes);
   Ticket add(const Change& change);
-  void evict(std::size_t bytes_max, std::size_t looks);
   void on_durable();
   void checkpoint();
 
@@ -91,9 +79,7 @@ class Shelf {
   Signals signals_;
   Journal journal_;
   StoredState stored_;
-  Cache cache_;                             // by row
-  std::deque<Cache::value_type*> arrived_;  // all of it, the oldest first
-  std::size_t cached_bytes_ = 0;
+  KeptCache cache_;
   std::size_t unwritten_bytes_ = 0;  // added since the engine had everything that was durable
   std::uint64_t overwritten_ = 0;
   base::Instant checkpoint_at_;  // the last one began

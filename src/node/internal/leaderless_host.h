@@ -24,6 +24,7 @@ class LeaderlessHost final : public leaderless::Host {
   }
   [[nodiscard]] bool has_room() const override { return !store_.lacks_room(); }
   [[nodiscard]] bool is_damaged() const override { return store_.is_damaged(); }
+  [[nodiscard]] base::Budget* record_budget() override { return &store_.record_budget(); }
 
  private:
   store::Store& store_;

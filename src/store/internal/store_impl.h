@@ -58,6 +58,7 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] WakeQueue& wake_queue() { return wake_queue_; }
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
   [[nodiscard]] Successions& successions() { return successions_; }
+  [[nodiscard]] base::Budget& record_budget() { return budgets_.records; }
   [[nodiscard]] bool is_deleting() const { return deletions_.any(); }
   void set_deaf(bool deaf) { deaf_ = deaf; }
   [[nodiscard]] bool is_deaf_for(model::ShardId shard) const {
