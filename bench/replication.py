@@ -30,8 +30,8 @@ ONE_SHARD = ("--partition", "slots", "--shards", "1")
 LEADERLESS = ("--replication", "leaderless")
 PRIMARY_BACKUP = ("--replication", "primary-backup", *ONE_SHARD)
 KEYSPACES = {
-    "consensus": (*ONE_SHARD, *shards.NEVER_CUT),
-    "consensus-six-shards": ("--partition", "slots", "--shards", "6", *shards.NEVER_CUT),
+    "consensus": shards.NEVER_CUT,  # else as it comes: two shards for each node
+    "consensus-one-shard": (*ONE_SHARD, *shards.NEVER_CUT),
     "leaderless-1-1": (*LEADERLESS, "--read", "1", "--write", "1"),
     "leaderless-2-2": (*LEADERLESS, "--read", "2", "--write", "2"),
     "protection": (*PRIMARY_BACKUP, "--mode", "protection"),
@@ -73,7 +73,7 @@ class Subject:
     def best_nodes(self) -> list[int]:
         """The leader, where there is one: no hop is paid that a client could save."""
         leader = self.leader()
-        return self.all_nodes() if leader is None or "shards" in self.name else [leader]
+        return self.all_nodes() if leader is None or self.name == "consensus" else [leader]
 
 
 @contextlib.contextmanager
@@ -124,14 +124,17 @@ def sets_in_turn(args: argparse.Namespace, chosen: list[Subject], clients: int,
     for subject, own in zip(chosen, reports):
         rate, p50, p99, cpu = (statistics.median(each[field] for each in own)
                                for field in ("throughput", "p50_ms", "p99_ms", "cpu_us"))
-        rates, p99s = ([each[field] / first[field] for each, first in zip(own, reports[0])]
-                       for field in ("throughput", "p99_ms"))
         print(f"  {subject.name}: {rate:,.0f}/s, p50 {p50:.2f} ms, p99 {p99:.2f} ms, {cpu:.0f} "
-              f"CPU-µs; against the first: rate {spread(rates)}, p99 {spread(p99s)}", flush=True)
+              "CPU-µs")
+        for other, theirs in zip(chosen, reports):
+            if other.name.startswith("consensus") and other is not subject:
+                rates, p99s = ([each[field] / base[field] for each, base in zip(own, theirs)]
+                               for field in ("throughput", "p99_ms"))
+                print(f"    against {other.name}: rate {spread(rates)}, p99 {spread(p99s)}")
 
 
 def many(args: argparse.Namespace) -> None:
-    names = ["consensus", "consensus-six-shards", "leaderless-1-1", "leaderless-2-2", "protection",
+    names = ["consensus", "consensus-one-shard", "leaderless-1-1", "leaderless-2-2", "protection",
              "performance", "chain"]
     with subjects(args, names) as chosen:
         for subject in chosen:
@@ -140,7 +143,8 @@ def many(args: argparse.Namespace) -> None:
 
 
 def one(args: argparse.Namespace) -> None:
-    names = ["consensus", "performance", "protection", "chain", "leaderless-1-1", "leaderless-2-2"]
+    names = ["consensus-one-shard", "performance", "protection", "chain", "leaderless-1-1",
+             "leaderless-2-2"]
     with subjects(args, names) as chosen:
         sets_in_turn(args, chosen, 1, all_nodes=False)
 
@@ -164,7 +168,7 @@ def kill_once(subject: Subject, number: int) -> Report:
 
 
 def kill(args: argparse.Namespace) -> None:
-    with subjects(args, ["leaderless-2-2", "consensus"]) as chosen:
+    with subjects(args, ["leaderless-2-2", "consensus-one-shard"]) as chosen:
         for subject in (each for each in chosen if each.system.replicated):
             reports = [kill_once(subject, number) for number in range(args.kills)]
             gaps = [each["longest_write_gap_ms"] for each in reports]
