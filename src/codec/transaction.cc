@@ -47,6 +47,9 @@ std::string encode_name(const TransactionName& name) {
   writer.i64(name.deadline_ms);
   writer.u8(name.seals ? 1 : 0);
   append_key_name(out, name.anchor.keyspace, name.anchor.key);
+  for (const std::string& witness : name.witnesses) {
+    writer.bytes(witness);
+  }
   return out;
 }
 
@@ -58,6 +61,9 @@ base::Result<TransactionName> decode_name(base::ByteView encoded) {
   name.deadline_ms = in.i64();
   name.seals = in.u8() != 0;
   name.anchor = read_key_name(in);
+  while (!name.seals && in.remaining() > 0) {
+    name.witnesses.emplace_back(in.bytes());
+  }
   if (format != kNameFormat || !in.finished()) {
     return base::fail(base::ErrorCode::malformed, "the name of a transaction");
   }
@@ -96,6 +102,18 @@ bool changes_claims(base::ByteView command) {
   Operation first;
   return CommandReader(command).next(first).value_or(false) &&
          (is_step(first.code) || is_about_shard(first.code)) && !is_read(first.code);
+}
+
+bool is_unhurried(base::ByteView command) {
+  // Of fewer than 128 operations that is the first code: plain commands are not decoded for this.
+  const auto code = static_cast<std::uint8_t>(command.size() > 2 ? command[2] : 0);
+  if (code != std::to_underlying(OpCode::release) && code != std::to_underlying(OpCode::forget)) {
+    return false;
+  }
+  Operation first;
+  return CommandReader(command).next(first).value_or(false) &&
+         (first.code == OpCode::forget ||
+          (first.code == OpCode::release && (first.flags & kReleaseUnhurried) != 0));
 }
 
 base::Result<std::vector<Operation>> operations_of(base::ByteView command) {

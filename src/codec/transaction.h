@@ -35,6 +35,10 @@ inline constexpr std::uint32_t kClaimPassing = 1;
 inline constexpr std::uint32_t kReleaseCommitted = 1;  // what was staged is done
 inline constexpr std::uint32_t kReleaseLapsed = 2;     // only if it is overdue and not staged
 inline constexpr std::uint32_t kSealEnds = 4;
+// release: nobody is known to wait for its keys.
+inline constexpr std::uint32_t kReleaseUnhurried = 8;
+// forget: the record is that of a witness.
+inline constexpr std::uint32_t kOfWitness = 1;
 // seal: the keys stay when it is committed. The last seal of a transaction counts.
 inline constexpr std::uint32_t kSealKeeps = 16;
 // `number` of a scan or count in a transaction: it is no step of a walk, but wants all keys at
@@ -66,7 +70,14 @@ struct TransactionName {
   std::int64_t deadline_ms = 0;
   // It has whole shards, by positions in them, where others have keys.
   bool seals = false;
+  // Of one that is staged everywhere at the same time: a key of each part, in the anchor's
+  // keyspace. It has committed when all are staged, and each is the anchor of its part.
+  std::vector<std::string> witnesses = {};
 };
+// The keys at which it may have a record.
+[[nodiscard]] inline std::span<const std::string> anchors_of(const TransactionName& name) {
+  return name.witnesses.empty() ? std::span(&name.anchor.key, 1) : std::span(name.witnesses);
+}
 [[nodiscard]] std::string encode_name(const TransactionName& name);
 // Errors: malformed.
 [[nodiscard]] base::Result<TransactionName> decode_name(base::ByteView encoded);
@@ -122,6 +133,8 @@ inline constexpr std::uint32_t kCheckCount = 4;
 }
 // Whether the command changes claims or decisions, judged by its first operation.
 [[nodiscard]] bool changes_claims(base::ByteView command);
+// Whether it may wait a moment for other commands to share a write with, judged in the same way.
+[[nodiscard]] bool is_unhurried(base::ByteView command);
 
 // Views point into `command`. Errors: malformed, format_unknown.
 [[nodiscard]] base::Result<std::vector<Operation>> operations_of(base::ByteView command);

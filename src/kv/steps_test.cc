@@ -12,6 +12,7 @@
 #include <limits>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::kv::testing {
@@ -26,13 +27,15 @@ class StepsTest : public ::testing::Test {
   static constexpr model::ShardId kSecond{3};
 
   struct Who {
-    Who(char letter, const std::string& anchor, bool seals = false)
+    Who(char letter, const std::string& anchor, bool seals = false,
+        std::vector<std::string> witnesses = {})
         : id(codec::kTransactionIdBytes, letter),
           anchor_key(anchor),
           name(codec::encode_name({.id = id,
                                    .anchor = {.keyspace = kPieces, .key = anchor},
                                    .deadline_ms = 1'010'000,
-                                   .seals = seals})) {}
+                                   .seals = seals,
+                                   .witnesses = std::move(witnesses)})) {}
     std::string id;
     std::string anchor_key;
     std::string name;
@@ -380,6 +383,68 @@ TEST_F(StepsTest, StepsOutOfTheirPlacesDoNothing) {
 
   Replica home(world, model::kHomeShard);
   EXPECT_EQ(home.run(op(OpCode::claim, "k", one.id)), "!bad_arguments");
+}
+
+// The two parts of a transaction that is staged everywhere at the same time.
+class WitnessTest : public StepsTest {
+ protected:
+  std::string stage_part(const Who& part, base::ByteView key) {
+    Operation step = stage(part);
+    step.value = elsewhere;
+    return shard->run({step, on(OpCode::set, key, "1")});
+  }
+  std::string ask(const Who& part) { return shard->run(named(OpCode::settle, part)); }
+  void release_at(const Who& part, std::int64_t moment) {
+    shard->run(on(OpCode::release, part.anchor_key, part.id, moment, codec::kReleaseCommitted));
+  }
+  void forget(const Who& part) {
+    shard->run(on(OpCode::forget, part.anchor_key, part.id, 0, codec::kOfWitness));
+  }
+
+  const Who left{'4', "b", false, {"b", "y"}};
+  const Who right{'4', "y", false, {"b", "y"}};
+};
+
+TEST_F(WitnessTest, ItTellsThatItIsStagedAndThenThatItHasCommitted) {
+  EXPECT_EQ(stage_part(left, "b"), "ok -1000000000 ok");
+  restart_from_engine();
+  EXPECT_EQ(ask(left), "-1000000000");
+  release_at(left, 1'000'000'007);
+  restart_from_engine();
+  EXPECT_EQ(get("b"), "\"1\"");
+  EXPECT_EQ(ask(left), "1000000007");
+  shard->advance_time(codec::kClaimLeaseMs);
+  EXPECT_EQ(unfinished().committed.at(left.name).keys.at(0).key, "far");
+  forget(left);
+  EXPECT_FALSE(unfinished().is_anything_left);
+}
+
+TEST_F(WitnessTest, APartThatWasAskedForInVainIsNeverStaged) {
+  EXPECT_EQ(ask(left), "0");
+  forget(left);
+  EXPECT_THAT(stage_part(left, "b"), StartsWith("!too_late"));
+  shard->advance_time(10'001);
+  forget(left);
+  EXPECT_FALSE(unfinished().is_anything_left);
+  EXPECT_THAT(stage_part(left, "b"), StartsWith("!too_late"));
+}
+
+TEST_F(WitnessTest, APartWithoutItsWitnessIsRefused) {
+  EXPECT_EQ(stage_part(left, "c"), "!bad_arguments");
+  EXPECT_EQ(shard->run({stage(left), on(OpCode::set, "b", "1")}), "!bad_arguments");
+  EXPECT_EQ(shard->run(named(OpCode::commit, left, elsewhere)), "!bad_arguments");
+}
+
+TEST_F(WitnessTest, TwoInOneShardSpeakEachForItselfAndPartWithTheirKeys) {
+  stage_part(left, "b");
+  stage_part(right, "y");
+  release_at(left, 1'000'000'007);
+  EXPECT_EQ(ask(right), "-1000000000");
+  release_at(right, 1'000'000'007);
+  shard->split(kSecond, "m");
+  restart_from_engine();
+  EXPECT_EQ(ask(left), "1000000007");
+  EXPECT_EQ(open_piece(kSecond)->run(named(OpCode::settle, right)), "1000000007");
 }
 
 TEST_F(StepsTest, ASplitAndAMergeCarryClaimsAndDecisions) {

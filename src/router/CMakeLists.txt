@@ -25,6 +25,7 @@ ostraka_module(
     internal/frames.cc
     internal/janitor.cc
     internal/leader_side.cc
+    internal/one_round.cc
     internal/open_transaction.cc
     internal/read_path.cc
     internal/read_path_sessions.cc
@@ -87,6 +88,7 @@ ostraka_module(
     internal/frames.h
     internal/janitor.h
     internal/leader_side.h
+    internal/one_round.h
     internal/open_transaction.h
     internal/read_path.h
     internal/read_scatter.h

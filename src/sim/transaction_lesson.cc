@@ -92,6 +92,10 @@ class PaymentLesson {
     paid_at_ = stage_.world.now();
     tell("n1", EventKind::input,
          "the payer: MULTI, DECRBY ann 20, INCRBY bob 10, INCRBY cat 10, EXEC");
+    if (dies_ == "partly_staged") {
+      stage_.world.fabric().cut_one_way("n1", "n3");
+      stage_.told.tell("", EventKind::partition, "", "nothing from n1 reaches n3");
+    }
     const auto queued = [](const Reply&) {};
     payer_.send({"MULTI"}, queued);
     payer_.send({"DECRBY", "ann", "20"}, queued);
@@ -137,14 +141,13 @@ class PaymentLesson {
   }
 
   [[nodiscard]] bool has_to_die() {
-    if (dies_ == "staged") {
-      return !at_leader_of("bob").staged.empty() && !at_leader_of("cat").staged.empty();
-    }
-    return dies_ == "decided" && !at_leader_of("ann").committed.empty();
+    const auto is_staged = [this](const char* key) { return !at_leader_of(key).staged.empty(); };
+    return dies_ != "never" && is_staged("ann") && is_staged("cat") &&
+           (dies_ == "partly_staged" || is_staged("bob"));
   }
 
   [[nodiscard]] std::string waiting_keys() {
-    for (const std::string key : {"bob", "cat"}) {
+    for (const std::string key : {"ann", "bob", "cat"}) {
       const model::ShardId shard = stage_.world.pieces().shard_at(kBankDatabase, key);
       if (std::ranges::any_of(stage_.world.names(), [&](const std::string& node) {
             return !stage_.world.pieces().unfinished(node, shard).staged.empty();
@@ -190,35 +193,34 @@ lab::Declaration declare_payment() {
                       "all three shards.",
                       "Nodes crash and come back with their disks; a majority is there most of the "
                       "time."},
-      .steps = {{"Every shard but one stages its part: it keeps the writes, and the keys wait",
-                 kSource},
-                {"One entry in the log of the last shard does its part, and is the record of the "
-                 "commit",
-                 kSource},
-                {"The coordinator tells the other shards, which do what they have staged", kSource},
-                {"A leader that has heard nothing for a second asks for the record; where there is "
-                 "none, its question becomes the record of an abort",
-                 kSource},
-                {"The record is forgotten when nobody can need it", kSource}},
+      .steps =
+          {{"Every shard stages its part: it keeps the writes, and the keys wait", kSource},
+           {"When all have, the transaction has committed, and the client is answered", kSource},
+           {"The coordinator tells the shards, which do what they have staged and keep a record",
+            kSource},
+           {"A leader that has heard nothing for a second asks all shards; where nothing is "
+            "staged, its question becomes the record of an abort",
+            kSource},
+           {"The records are forgotten when nobody can need them", kSource}},
       .parameters = {{"dies",
                       0,
                       2,
                       0,
                       "",
                       "when the coordinator's node crashes",
-                      {"never", "staged", "decided"}}},
+                      {"never", "partly_staged", "staged"}}},
       .defaults = {{"delay_min", "0"}, {"delay_max", "5"}, {"time_limit", "6000"}},
       .properties = {{"atomic", lab::PropertyKind::safety,
                       "The auditor sees all of the payment or nothing, and never loses it again"},
                      {"finished", lab::PropertyKind::liveness,
                       "No key waits for a decision at the end"}},
       .scenarios = {{.name = "dies_after_decision",
-                     .title = "The coordinator dies when the commit is recorded: leaders finish it",
-                     .set = {{"dies", "decided"}}},
-                    {.name = "dies_before_decision",
-                     .title = "The coordinator dies when all is staged: leaders abort it",
+                     .title = "The coordinator dies when all is staged: leaders finish it",
                      .set = {{"dies", "staged"}}},
-                    {.name = "undisturbed", .title = "Stage, commit, release, forget"}},
+                    {.name = "dies_before_decision",
+                     .title = "The coordinator dies before all is staged: leaders abort it",
+                     .set = {{"dies", "partly_staged"}}},
+                    {.name = "undisturbed", .title = "Stage, release, forget"}},
       .validate = internal::validate_for_nodes,
       .make = [](const lab::RunContext&) { return internal::cast_of_nodes(3); },
       .check = check_payment,

@@ -45,14 +45,14 @@ TEST(TransactionLesson, UndisturbedThePayerIsAnswered) {
   const lab::Record record = payment("undisturbed");
   EXPECT_TRUE(all_held(record));
   EXPECT_TRUE(
-      tells(record, {"EXEC", "staged bob", "record: committed", "payer gets 80, 110, 110"}));
+      tells(record, {"EXEC", "staged bob", "payer gets 80, 110, 110", "record: committed"}));
   EXPECT_FALSE(tells(record, {"crashes"}));
 }
 
-TEST(TransactionLesson, LeadersFinishWhatIsRecorded) {
+TEST(TransactionLesson, LeadersFinishWhatIsStagedEverywhere) {
   const lab::Record record = payment("dies_after_decision");
   EXPECT_TRUE(all_held(record));
-  EXPECT_TRUE(tells(record, {"EXEC", "record: committed", "crashes", "auditor gets 80, 110, 110"}));
+  EXPECT_TRUE(tells(record, {"EXEC", "crashes", "record: committed", "auditor gets 80, 110, 110"}));
   EXPECT_FALSE(tells(record, {"payer gets 80"}));
 }
 

@@ -40,6 +40,8 @@ CHANGES = {
 # The workload, and what its client c1 is asked for.
 TRANSACTIONS = {
     "transaction": ("appends clients=1 keys=3 databases=17 think_ms=400", "write"),
+    # Two rounds, where the one above has one.
+    "script": ("appends clients=1 keys=3 databases=17 think_ms=400 scripts_percent=100", "write"),
     "flush": ("twins clients=1 keys=6 database=17 think_ms=400", "remove"),
 }
 FAULTS = ("crash {} process", "crash {} power", "pause {} 2500", "isolate {}")
@@ -68,7 +70,7 @@ def with_crash(change, node, event):
 
 
 def with_fault(name, node, fault, event):
-    """n1 is the coordinator, n2 leads the shard that decides, n3 the two others."""
+    """n1 is the coordinator, n2 leads the shard of the anchor, n3 the two others."""
     workload, order = TRANSACTIONS[name]
     steps = [
         "elect n2", "await settled", "wait 1000", "hand 17 register0 n2", "hand 17 register3 n3",

@@ -18,7 +18,7 @@ constexpr std::size_t kClaimBytes = 160;
 std::size_t claimed_bytes(const ClaimQueue& queue) {
   std::size_t bytes = 0;
   for (const KeyClaim& claim : queue) {
-    bytes += kClaimBytes + claim.name.size() +
+    bytes += kClaimBytes + claim.name.size() + claim.keys.size() +
              std::max<std::size_t>(claim.writes.size(), claim.made_bytes);
   }
   return bytes;
@@ -48,6 +48,7 @@ std::string encode_claimed(const ClaimQueue& queue) {
     writer.bytes(claim.writes);
     writer.varint(claim.made_bytes);
     writer.i64(claim.moment);
+    writer.bytes(claim.keys);
   }
   return out;
 }
@@ -77,6 +78,7 @@ ClaimQueue read_queue(base::Reader& in) {
     claim.writes = in.bytes();
     claim.made_bytes = in.varint();
     claim.moment = in.i64();
+    claim.keys = in.bytes();
   } while (in.remaining() > 0);
   return queue;
 }

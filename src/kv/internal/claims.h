@@ -34,6 +34,7 @@ struct KeyClaim {
   std::string writes = {};       // a command; empty when the key was only read
   std::uint64_t made_bytes = 0;  // of the value that they leave, which may be far more
   codec::Moment moment = 0;      // of the stage: that of the transaction is not earlier
+  std::string keys = {};         // of a witness: all that the transaction has, for its record
 
   [[nodiscard]] bool is_staged() const { return !name.empty(); }
 };
@@ -102,7 +103,7 @@ class Claims {
   [[nodiscard]] const Decision* find_decision(base::ByteView id) const;
   void decide(base::ByteView id, Decision decision);
   void forget(base::ByteView id);
-  // By identifier.
+  // By identifier; that of a witness has the key behind it.
   [[nodiscard]] const Rows<Decision>& decisions() const { return decisions_; }
 
   // The same on every replica.

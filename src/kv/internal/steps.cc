@@ -42,6 +42,27 @@ bool names_claim(const codec::Operation& operation) {
   return operation.value.size() == codec::kTransactionIdBytes;
 }
 
+// 0 stands for an abort, whatever a clock says.
+codec::Moment as_told(codec::Moment moment) { return std::max(moment, codec::kTimeless); }
+
+// Witnesses may come to lie in one shard, and part again: each has a record of its own.
+std::string record_of(base::ByteView id, base::ByteView anchor, bool is_of_witness) {
+  return std::string(id).append(is_of_witness ? anchor : base::ByteView());
+}
+
+std::string record_of(const codec::TransactionName& name) {
+  return record_of(name.id, name.anchor.key, !name.witnesses.empty());
+}
+
+// Else nobody could learn whether this part is staged, or when the record of it may go.
+bool has_its_witness(const codec::TransactionName& name, Steps::Command stage) {
+  return !stage.front().value.empty() &&
+         std::ranges::any_of(stage.subspan(1), [&name](const codec::Operation& each) {
+           return !codec::has_no_key(each.code) && !codec::is_step(each.code) &&
+                  each.key == name.anchor.key;
+         });
+}
+
 // The record of an abort is all that keeps a commit out that is still on its way.
 bool may_go(const Decision* decision, std::int64_t now_ms) {
   if (decision == nullptr || decision->is_committed) {
@@ -120,8 +141,10 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
     }
     if (operation.code == OpCode::release) {
       OSTRAKA_TRY(release(operation, version));
-    } else if (may_go(state_.claims.find_decision(operation.value), now_ms())) {
-      state_.claims.forget(operation.value);
+    } else if (const std::string record = record_of(operation.value, operation.key,
+                                                    (operation.flags & codec::kOfWitness) != 0);
+               may_go(state_.claims.find_decision(record), now_ms())) {
+      state_.claims.forget(record);
     }
     out.ok();
   }
@@ -195,11 +218,18 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   const base::ByteView encoded = command.front().key2;
   const Command operations = command.subspan(1);
   const auto name = codec::decode_name(encoded);
-  if (!name.has_value() || state_.claims.bytes() > kClaimedBytesMax) {
-    out.failure(name.has_value() ? Failure::too_many_claims : Failure::bad_arguments);
+  if (!name.has_value() || (!name->witnesses.empty() && !has_its_witness(*name, command))) {
+    out.failure(Failure::bad_arguments);
     return {};
   }
-  if (name->seals && !state_.claims.seal().has_value()) {  // nothing would ever end it
+  if (state_.claims.bytes() > kClaimedBytesMax) {
+    out.failure(Failure::too_many_claims);
+    return {};
+  }
+  const bool has_witness = !name->witnesses.empty();
+  // Nothing would ever end it; or somebody may have been told that it will never be staged.
+  if ((name->seals && !state_.claims.seal().has_value()) ||
+      (has_witness && (is_settled(*name) || now_ms() > name->deadline_ms))) {
     tell_too_late(out);
     return {};
   }
@@ -234,6 +264,9 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
              .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
              .made_bytes = staged.made_bytes,
              .moment = state_.past.now()};
+      if (has_witness && key == name->anchor.key) {
+        own.keys = command.front().value;
+      }
     });
     note_changed(key);  // who waits for an element has to meet the claim, should it stay
   }
@@ -329,7 +362,8 @@ void Steps::tell_too_late(Writer& out) const {
 }
 
 void Steps::tell_moment(Writer& out) const {
-  out.integer(state_.past.is_kept() ? state_.past.now() : -state_.past.now());
+  const codec::Moment now = as_told(state_.past.now());
+  out.integer(state_.past.is_kept() ? now : -now);
 }
 
 std::optional<codec::Moment> Steps::take_moment(const Operation& step) {
@@ -362,13 +396,11 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
   const Operation& step = command.front();
   const Command operations = command.subspan(1);
   const auto name = codec::decode_name(step.key2);
-  if (!name.has_value() || name->anchor.key != step.key) {
+  if (!name.has_value() || name->anchor.key != step.key || !name->witnesses.empty()) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  const bool is_settled = state_.claims.find_decision(name->id) != nullptr &&
-                          !planted(base::PlantedBug::kv_decided_twice);
-  if (is_settled || (!step.value.empty() && now_ms() > name->deadline_ms)) {
+  if (is_settled(*name) || (!step.value.empty() && now_ms() > name->deadline_ms)) {
     tell_too_late(out);
     return {};
   }
@@ -413,17 +445,29 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
   return {};
 }
 
-// What is not decided yet is aborted. Behind its deadline that needs no record.
+bool Steps::is_settled(const codec::TransactionName& name) const {
+  return state_.claims.find_decision(record_of(name)) != nullptr &&
+         !planted(base::PlantedBug::kv_decided_twice);
+}
+
+// What is neither decided nor a staged witness is aborted. Behind its deadline that needs no
+// record.
 void Steps::settle(const Operation& operation, Writer& out) {
   const auto name = codec::decode_name(operation.key2);
   if (!name.has_value() || name->anchor.key != operation.key) {
     out.failure(Failure::bad_arguments);
     return;
   }
-  const Decision* const decision = state_.claims.find_decision(name->id);
+  const ClaimQueue* const queue = state_.claims.find(operation.key);
+  if (queue != nullptr && queue->front().id == name->id && !queue->front().keys.empty()) {
+    out.integer(-as_told(queue->front().moment));
+    return;
+  }
+  const std::string record = record_of(*name);
+  const Decision* const decision = state_.claims.find_decision(record);
   out.integer(decision != nullptr && decision->is_committed ? decision->moment : 0);
   if (decision == nullptr && now_ms() <= name->deadline_ms) {
-    state_.claims.decide(name->id, {.name = std::string(operation.key2), .taken_ms = now_ms()});
+    state_.claims.decide(record, {.name = std::string(operation.key2), .taken_ms = now_ms()});
   }
 }
 
@@ -432,9 +476,16 @@ base::Status Steps::release(const Operation& operation, model::LogIndex version)
       !has_lapsed(operation.key, operation.value)) {
     return {};
   }
-  const std::optional<KeyClaim> own = drop_claim(operation.key, operation.value);
+  std::optional<KeyClaim> own = drop_claim(operation.key, operation.value);
   if (!own.has_value() || (operation.flags & codec::kReleaseCommitted) == 0) {
     return {};
+  }
+  if (!own->keys.empty()) {  // else those that are still staged would take it for aborted
+    state_.claims.decide(record_of(own->id, operation.key, true), {.name = std::move(own->name),
+                                                                   .is_committed = true,
+                                                                   .taken_ms = now_ms(),
+                                                                   .keys = std::move(own->keys),
+                                                                   .moment = operation.number});
   }
   const std::string& writes = own->writes;
   const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);

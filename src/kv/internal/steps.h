@@ -106,6 +106,7 @@ class Steps {
   void write_at(codec::Moment moment);
   void tell_moment(Writer& out) const;
   void tell_too_late(Writer& out) const;
+  [[nodiscard]] bool is_settled(const codec::TransactionName& name) const;
   void settle(const Operation& operation, Writer& out);
   // False, with the answer in `out`: a key is another one's, or a guard does not hold.
   [[nodiscard]] base::Result<bool> admits(Command operations, base::ByteView id, Writer& out);

@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/operation.h"
+#include "codec/transaction.h"
 
 #include <algorithm>
 #include <utility>
@@ -14,6 +15,9 @@ namespace {
 constexpr std::size_t kHeaderBytes = 64;
 constexpr std::size_t kCommandBytes = 10;
 constexpr std::size_t kFreeKept = 8;
+// For a client that has just been answered to send its next command, which would else find the log
+// busy with a release. Longer: a read of the keys that are released waits longer.
+constexpr base::Duration kUnhurriedWait = base::Duration::microseconds(300);
 // From here on every member takes what Options::request_bytes_max allows.
 constexpr model::ClusterVersion kVersionOfLargeEntries{2};
 
@@ -85,6 +89,8 @@ base::Status Intake::add_commands(model::SessionId session, model::Serial first_
   }
   open_bytes_ += size;
   share_.hold(bytes());
+  is_unhurried_ =
+      (is_unhurried_ || open_commands_ == 0) && std::ranges::all_of(commands, codec::is_unhurried);
   open_commands_ += commands.size();
   model::Serial& accepted = taken_[session].accepted;
   accepted = std::max(accepted, serial.prev());
@@ -213,6 +219,8 @@ void Intake::flush_when_due() {
   const bool may_wait = !hurry_ && open_bytes_ < env_.options.gather_bytes_max;
   if (may_wait && open_commands_ < logged_commands_) {
     gather_until(base::Instant::never());
+  } else if (may_wait && is_unhurried_) {
+    gather_until(env_.executor.now() + kUnhurriedWait);
   } else if (const auto end = expected_.wait_until(); may_wait && end.has_value()) {
     gather_until(*end);
   } else {
@@ -230,6 +238,7 @@ void Intake::stop_gathering() {
   open_bytes_ = 0;
   open_commands_ = 0;
   hurry_ = false;
+  is_unhurried_ = false;
   if (gathering_) {
     gathering_ = false;
     gather_over_->disarm();

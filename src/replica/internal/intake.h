@@ -152,6 +152,7 @@ class Intake {
   std::uint64_t open_commands_ = 0;
   std::uint64_t logged_commands_ = 0;
   bool hurry_ = false;         // what is open includes more than commands of clients
+  bool is_unhurried_ = false;  // all that is open can wait for company
   bool gathering_ = false;     // gather_over_ is armed
   std::size_t size_hint_ = 0;  // of the next entry
   ExpectedCommand expected_;

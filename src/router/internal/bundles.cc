@@ -2,8 +2,8 @@
 
 #include "codec/result_value.h"
 #include "codec/transaction.h"
+#include "router/internal/one_round.h"
 #include "router/internal/round.h"
-#include "router/internal/two_phases.h"
 
 #include <algorithm>
 #include <utility>
@@ -58,8 +58,8 @@ void Bundles::commit(std::shared_ptr<Attempt> attempt, base::ByteView command,
 }
 
 void Bundles::commit_alone(Member member) {
-  commit_in_two_phases(coordinator_, std::move(member.attempt), *member.operations,
-                       std::move(member.done));
+  commit_in_fewest_rounds(coordinator_, std::move(member.attempt), *member.operations,
+                          std::move(member.done));
 }
 
 void Bundles::commit_together(std::vector<Member> members) {
@@ -73,7 +73,7 @@ void Bundles::commit_together(std::vector<Member> members) {
     operations.insert(operations.end(), member.operations->begin(), member.operations->end());
     deadline = std::min(deadline, member.attempt->deadline);
   }
-  commit_in_two_phases(
+  commit_in_fewest_rounds(
       coordinator_, coordinator_.begin_attempt(deadline), std::move(operations),
       [this, all = std::move(members)](const base::Result<Committed>& outcome) mutable {
         share_out(all, outcome);

@@ -31,8 +31,7 @@ class Bundles {
  public:
   explicit Bundles(Coordinator& coordinator) : coordinator_(coordinator) {}
 
-  // As commit_in_two_phases(), of an attempt that has claimed nothing. `operations` are those of
-  // `command`; `done` keeps both.
+  // As commit_in_fewest_rounds(). `operations` are those of `command`; `done` keeps both.
   void commit(std::shared_ptr<Attempt> attempt, base::ByteView command,
               const std::vector<codec::Operation>& operations, OnCommitted done);
 

@@ -115,7 +115,9 @@ void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::
     forget(name);
     forget_now();
   }
-  release(name, std::move(keys), {.flags = codec::kReleaseCommitted, .moment = moment},
+  // With witnesses it has met nobody: hot keys are released at once.
+  const std::uint32_t haste = name.witnesses.empty() ? 0 : codec::kReleaseUnhurried;
+  release(name, std::move(keys), {.flags = codec::kReleaseCommitted | haste, .moment = moment},
           [this, name, then = std::move(done)](bool have_heard) mutable {
             if (have_heard) {
               forget(name);
@@ -137,10 +139,13 @@ void Coordinator::forget_now() {
   auto names = std::make_unique<std::vector<codec::TransactionName>>(std::exchange(to_forget_, {}));
   RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
   for (const codec::TransactionName& name : *names) {
-    request.operations.push_back({.code = codec::OpCode::forget,
-                                  .keyspace = name.anchor.keyspace,
-                                  .key = name.anchor.key,
-                                  .value = name.id});
+    for (const std::string& anchor : codec::anchors_of(name)) {
+      request.operations.push_back({.code = codec::OpCode::forget,
+                                    .keyspace = name.anchor.keyspace,
+                                    .flags = name.witnesses.empty() ? 0 : codec::kOfWitness,
+                                    .key = anchor,
+                                    .value = name.id});
+    }
   }
   run_round(*this, std::move(request), [held = std::move(names)](const RoundOutcome&) {});
 }

@@ -4,6 +4,8 @@
 #include "router/internal/round.h"
 
 #include <memory>
+#include <optional>
+#include <span>
 #include <utility>
 
 namespace ostraka::router {
@@ -13,6 +15,33 @@ namespace {
 constexpr base::Duration kLookEvery = base::Duration::milliseconds(200);
 // Of one shard at one look.
 constexpr std::size_t kClearedMax = 4096;
+
+Ending committed_at(codec::Moment moment) {
+  return {.flags = codec::kReleaseCommitted, .moment = moment};
+}
+
+// By the answers to `settle`; none: those that are there do not decide it. One record is enough. A
+// record that was dropped with its keyspace has no answer, and counts as an abort.
+std::optional<Ending> ending_told(const RoundOutcome& outcome) {
+  StageMoments staged;
+  bool is_in_doubt = !outcome.is_complete();
+  for (const std::string& answer : outcome.answers) {
+    codec::ResultValue told{.kind = codec::ValueKind::integer};
+    if ((answer.empty() ? !outcome.is_complete() : !codec::ResultReader(answer).take(told)) ||
+        told.kind != codec::ValueKind::integer) {
+      is_in_doubt = true;
+    } else if (told.integer < 0) {
+      staged.note(told.integer);
+    } else {
+      return told.integer > 0 ? committed_at(told.integer) : Ending();
+    }
+  }
+  if (is_in_doubt) {
+    return std::nullopt;
+  }
+  const std::optional<codec::Moment> moment = staged.of_one_round();
+  return moment.has_value() ? committed_at(*moment) : Ending();
+}
 
 }  // namespace
 
@@ -70,38 +99,38 @@ void Janitor::clear_up(kv::Unfinished unfinished) {
   }
 }
 
-// A record that was dropped with its keyspace has no answer, and counts as an abort.
 void Janitor::settle(const std::string& encoded_name, std::vector<codec::KeyName> keys) {
   struct Kept {
     std::string encoded;
     codec::TransactionName name;
     std::vector<codec::KeyName> keys;
+    std::vector<std::string> asked_names = {};
   };
   auto name = codec::decode_name(encoded_name);
   if (!name.has_value() || !under_way_.insert(encoded_name).second) {
     return;
   }
-  const auto kept = std::make_shared<Kept>(encoded_name, *std::move(name), std::move(keys));
-  RoundRequest request{.operations = {{.code = codec::OpCode::settle,
-                                       .keyspace = kept->name.anchor.keyspace,
-                                       .key = kept->name.anchor.key,
-                                       .key2 = kept->encoded}},
-                       .deadline = coordinator_.background_deadline(),
-                       .is_clearing_up = true};
+  const auto kept = std::make_shared<Kept>(encoded_name, *name, std::move(keys));
+  const std::span<const std::string> anchors = codec::anchors_of(kept->name);
+  kept->asked_names.reserve(anchors.size());  // operations point to them
+  RoundRequest request{.deadline = coordinator_.background_deadline(), .is_clearing_up = true};
+  for (const std::string& anchor : anchors) {
+    name->anchor.key = anchor;
+    request.operations.push_back(
+        {.code = codec::OpCode::settle,
+         .keyspace = name->anchor.keyspace,
+         .key = anchor,
+         .key2 = kept->asked_names.emplace_back(codec::encode_name(*name))});
+  }
   run_round(coordinator_, std::move(request), [this, kept](const RoundOutcome& outcome) {
-    codec::ResultValue decision{.kind = codec::ValueKind::integer};
-    const base::ByteView answer = outcome.answers.front();
-    if (!outcome.is_complete() ||
-        (!answer.empty() && !codec::ResultReader(answer).take(decision)) ||
-        decision.kind != codec::ValueKind::integer) {
+    const std::optional<Ending> ending = ending_told(outcome);
+    if (!ending.has_value()) {
       under_way_.erase(kept->encoded);
       return;
     }
     ++coordinator_.context.counters.settled;
-    coordinator_.release(
-        kept->name, std::move(kept->keys),
-        {.flags = decision.integer > 0 ? codec::kReleaseCommitted : 0, .moment = decision.integer},
-        [this, kept](bool /*heard*/) { under_way_.erase(kept->encoded); });
+    coordinator_.release(kept->name, std::move(kept->keys), *ending,
+                         [this, kept](bool /*heard*/) { under_way_.erase(kept->encoded); });
   });
 }
 

@@ -1,5 +1,5 @@
 // Ends what transactions over shards have left in the shards that this node leads, when their own
-// nodes have not within the lease: each as its record says, and what has no record is aborted.
+// nodes have not within the lease: each as its record or its witnesses say; else it is aborted.
 //
 // It looks only at shards that have something. Threads: one reactor.
 #pragma once

@@ -28,6 +28,11 @@ struct StageMoments {
     }
     is_past_kept = is_past_kept || other.is_past_kept;
   }
+  // Of a transaction whose shards have all staged at the same time. None: it is aborted, since no
+  // shard may reach a moment that far ahead.
+  [[nodiscard]] std::optional<codec::Moment> of_one_round() const {
+    return latest - earliest > codec::kMomentsApartMax ? std::nullopt : std::optional(latest);
+  }
   void put_into(codec::Operation& commit) const {
     commit.number = latest;
     commit.number2 = earliest;

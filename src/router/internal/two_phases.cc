@@ -24,17 +24,6 @@ codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
           .key = model::is_partitioned(first.keyspace) ? std::string(first.key) : std::string()};
 }
 
-// Else a large transaction would be given up on every way through the logs.
-std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) {
-  constexpr std::size_t kBytesPerMs = 8 << 10;
-  constexpr std::size_t kOperationBytes = 200;
-  std::size_t bytes = 0;
-  for (const codec::Operation& operation : operations) {
-    bytes += kOperationBytes + operation.key.size() + operation.value.size();
-  }
-  return static_cast<std::int64_t>(bytes / kBytesPerMs);
-}
-
 class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
  public:
   TwoPhases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
@@ -202,29 +191,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
   void on_refused(const std::string& results) {
-    const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
-    if (!failure.has_value()) {
-      abort(Committed{.guards_held = false, .results = results});
-      return;
-    }
-    const auto is = [&failure](codec::Failure kind) {
-      return failure->integer == static_cast<std::int64_t>(kind);
-    };
-    if (is(codec::Failure::too_late)) {
-      attempt_->more_lease_ms += codec::kClaimLeaseMs;  // its shards may be that slow each time
-      coordinator_.note_log_time(base::Reader(failure->bytes).i64());
-    }
-    if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
-      abort(base::fail(base::ErrorCode::conflict));
-    } else if (is(codec::Failure::clocks_differ)) {
-      abort(base::fail(base::ErrorCode::clocks_differ, "and one of them keeps its past"));
-    } else if (is(codec::Failure::too_long)) {
-      abort(base::fail(base::ErrorCode::too_large, "the values that it makes in one shard"));
-    } else if (is(codec::Failure::too_many_claims)) {
-      abort(base::fail(base::ErrorCode::busy, "too much is staged in a shard"));
-    } else {
-      abort(base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction"));
-    }
+    abort(outcome_of_refusal(coordinator_, *attempt_, results));
   }
 
   // No commit of it is on its way, and none will be: that needs no record.
@@ -271,6 +238,44 @@ void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> att
   std::make_shared<TwoPhases>(coordinator, std::move(attempt), std::move(operations),
                               std::move(done))
       ->go_on();
+}
+
+std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) {
+  constexpr std::size_t kBytesPerMs = 8 << 10;
+  constexpr std::size_t kOperationBytes = 200;
+  std::size_t bytes = 0;
+  for (const codec::Operation& operation : operations) {
+    bytes += kOperationBytes + operation.key.size() + operation.value.size();
+  }
+  return static_cast<std::int64_t>(bytes / kBytesPerMs);
+}
+
+base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& attempt,
+                                           const std::string& results) {
+  const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
+  if (!failure.has_value()) {
+    return Committed{.guards_held = false, .results = results};
+  }
+  const auto is = [&failure](codec::Failure kind) {
+    return failure->integer == static_cast<std::int64_t>(kind);
+  };
+  if (is(codec::Failure::too_late)) {
+    attempt.more_lease_ms += codec::kClaimLeaseMs;  // its shards may be that slow each time
+    coordinator.note_log_time(base::Reader(failure->bytes).i64());
+  }
+  if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
+    return base::fail(base::ErrorCode::conflict);
+  }
+  if (is(codec::Failure::clocks_differ)) {
+    return base::fail(base::ErrorCode::clocks_differ, "and one of them keeps its past");
+  }
+  if (is(codec::Failure::too_long)) {
+    return base::fail(base::ErrorCode::too_large, "the values that it makes in one shard");
+  }
+  if (is(codec::Failure::too_many_claims)) {
+    return base::fail(base::ErrorCode::busy, "too much is staged in a shard");
+  }
+  return base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction");
 }
 
 base::Error not_committed(const base::Error& error) {

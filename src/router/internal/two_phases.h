@@ -10,7 +10,9 @@
 #include "router/internal/bundles.h"
 #include "router/internal/coordinator.h"
 
+#include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 namespace ostraka::router {
@@ -22,6 +24,13 @@ namespace ostraka::router {
 // Errors: conflict and other definite ones; unknown_outcome.
 void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
                           std::vector<codec::Operation> operations, OnCommitted done);
+
+// Else a large transaction would be given up on every way through the logs.
+[[nodiscard]] std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations);
+
+// Of an attempt whose stage or commit a shard has refused with these results.
+[[nodiscard]] base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& attempt,
+                                                         const std::string& results);
 
 // Of a step before the commit: whatever became of that, the transaction was not done.
 [[nodiscard]] base::Error not_committed(const base::Error& error);
