@@ -98,7 +98,8 @@ ostraka_edges(server 5b base model port protocol/engines codec net tls file engi
               engine_rocksdb script node)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring
-              protocol/raft protocol/multi_paxos protocol/zab lab/core)
+              protocol/raft protocol/multi_paxos protocol/zab protocol/appointed port codec
+              engine_memory sim_ports peer router leaderless lab/core)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb net tls file kv backup gateway/resp
               node server bench)

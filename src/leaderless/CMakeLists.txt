@@ -24,6 +24,7 @@ ostraka_module(
     quorum.cc
     record.cc
     service.cc
+    written_records.cc
   HEADERS
     environment.h
     key_commands.h
@@ -35,6 +36,7 @@ ostraka_module(
     quorum.h
     record.h
     service.h
+    written_records.h
   INTERNAL_HEADERS
     internal/anti_entropy.h
     internal/beats.h

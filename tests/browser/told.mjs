@@ -20,6 +20,8 @@ export const TOLD = {
   "From one value to a log": [["", {invariants: "held", progress: "held"}]],
   "A log under one leader": [["", {durability: "held", progress: "held"}]],
   "A log that survives": [["", {same_order: "held", durability: "held", progress: "held"}]],
+  "Two copies, and a price for speed": [["", {no_lost_write: "violated", progress: "held"}]],
+  "No leader at all": [["", {no_lost_write: "held", converges: "held"}]],
   "More than one node can hold": [["", {one_holder: "held", linearizable: "held", whole: "held"}],
     ["crash n4 at 4000ms", {one_holder: "held", linearizable: "held"}]],
 };

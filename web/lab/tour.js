@@ -54,6 +54,15 @@ export const STOPS = [
     title: "A log that survives",
     text: "A leader cut off from the majority may believe what it likes: it cannot commit. Add " +
       "faults of your own, crash and cut as you please: what was acknowledged stays."},
+  {protocol: "primary_backup", scenario: "performance_loses",
+    title: "Two copies, and a price for speed",
+    text: "No majority here: a directory says who is primary. This one answers before its backup " +
+      "has a write, and dies; the backup takes over without it. Under Parameters, choose " +
+      "another mode."},
+  {protocol: "leaderless", scenario: "siblings",
+    title: "No leader at all",
+    text: "Both sides of a partition take a write to one shopping cart. Neither is thrown away: " +
+      "the next reader gets both values, and writes one in their place."},
   {protocol: "shards", scenario: "split_and_move",
     title: "More than one node can hold",
     text: "Four real nodes. The keys of one group are cut in two, and then every copy leaves the " +

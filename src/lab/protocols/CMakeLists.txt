@@ -7,6 +7,9 @@ set(protocols
     raft
     multi_paxos
     zab
+    primary_backup
+    chain
+    leaderless
     fast_paxos
     lamport_clock
     lamport_mutex
@@ -54,6 +57,9 @@ ostraka_module(
   NAME lab/protocols
   LAYER 5b
   SOURCES
+    appointed/copy_process.cc
+    appointed/directory_process.cc
+    appointed/shard.cc
     atomic_commit/cast.cc
     atomic_commit/participant.cc
     atomic_commit/properties.cc
@@ -62,8 +68,11 @@ ostraka_module(
     broadcast/broadcast.cc
     broadcast/member.cc
     byzantine_generals/byzantine_generals.cc
+    chain/chain.cc
+    engine/appointment_wire.cc
     engine/client_process.cc
     engine/cluster.cc
+    engine/node_appointed.cc
     engine/node_process.cc
     engine/node_snapshot.cc
     engine/wire.cc
@@ -82,6 +91,13 @@ ostraka_module(
     lamport_clock/lamport_clock.cc
     lamport_mutex/lamport_mutex.cc
     lamport_mutex/processes.cc
+    leaderless/cart.cc
+    leaderless/client.cc
+    leaderless/leaderless.cc
+    leaderless/node.cc
+    leaderless/ports.cc
+    leaderless/properties.cc
+    leaderless/wire.cc
     lease/lease.cc
     lease/processes.cc
     multi_paxos/multi_paxos.cc
@@ -92,6 +108,7 @@ ostraka_module(
     paxos_commit/leader.cc
     paxos_commit/participant.cc
     paxos_commit/paxos_commit.cc
+    primary_backup/primary_backup.cc
     raft/raft.cc
     reconciliation/curves.cc
     reconciliation/node.cc
@@ -111,6 +128,9 @@ ostraka_module(
     zab/zab.cc
   HEADERS
     all.h
+    appointed/copy_process.h
+    appointed/directory_process.h
+    appointed/shard.h
     atomic_commit/cast.h
     atomic_commit/participant.h
     atomic_commit/properties.h
@@ -119,6 +139,8 @@ ostraka_module(
     broadcast/broadcast.h
     broadcast/member.h
     byzantine_generals/byzantine_generals.h
+    chain/chain.h
+    engine/appointment_wire.h
     engine/client_process.h
     engine/cluster.h
     engine/node_process.h
@@ -137,6 +159,13 @@ ostraka_module(
     lamport_clock/lamport_clock.h
     lamport_mutex/lamport_mutex.h
     lamport_mutex/processes.h
+    leaderless/cart.h
+    leaderless/client.h
+    leaderless/leaderless.h
+    leaderless/node.h
+    leaderless/ports.h
+    leaderless/properties.h
+    leaderless/wire.h
     lease/lease.h
     lease/processes.h
     multi_paxos/multi_paxos.h
@@ -145,6 +174,7 @@ ostraka_module(
     one_value/properties.h
     paxos_commit/paxos_commit.h
     paxos_commit/roles.h
+    primary_backup/primary_backup.h
     raft/raft.h
     reconciliation/curves.h
     reconciliation/node.h
@@ -162,9 +192,11 @@ ostraka_module(
     version_vectors/version_vectors.h
     zab/zab.h
   DEPS base model protocol/core protocol/clock protocol/multi_paxos protocol/raft protocol/ring
-       protocol/zab lab/core
+       protocol/zab protocol/appointed port codec engine_memory sim_ports peer router leaderless
+       lab/core
   EXTERNAL fmt::fmt
   TESTS
+    appointed_test.cc
     atomic_commit_test.cc
     basic_paxos_test.cc
     byzantine_generals_test.cc
@@ -176,7 +208,9 @@ ostraka_module(
     gossip_test.cc
     hostile_network_test.cc
     lamport_test.cc
+    leaderless_test.cc
     reconciliation_test.cc
+    story_test.h
   TEST_DEPS lab/testing
   TEST_DATA testdata)
 target_sources(ostraka_lab_protocols PRIVATE ${generated})

@@ -36,7 +36,8 @@ std::set<std::string> labels_of(std::string_view protocol) {
 }
 
 TEST(EngineLabels, HaveNoInternalsAndCallNodesByName) {
-  for (const std::string_view protocol : {"raft", "multi_paxos", "zab"}) {
+  for (const std::string_view protocol :
+       {"raft", "multi_paxos", "zab", "primary_backup", "chain", "leaderless"}) {
     const std::set<std::string> labels = labels_of(protocol);
     for (const char* internal : {"context=", "stamp=", "flags=", "hint", "#", "voters 1",
                                  "voters=[1", "for 1", "from 1", "of 1", "leader=1"}) {

@@ -21,6 +21,8 @@ struct Case {
   const char* duplicate = "15";            // per cent
   const char* keep = "";                   // of an engine: entries before a snapshot
   std::int64_t crashes_until = 200;        // ms
+  const char* scenario = "";               // empty: the first
+  const char* switched_on = "";            // a parameter
 };
 
 class HostileNetwork : public testing::TestWithParam<Case> {};
@@ -41,12 +43,15 @@ std::vector<std::string> crashes_for(const Case& it, std::uint64_t seed) {
 TEST_P(HostileNetwork, BreaksNoSafetyProperty) {
   for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
     RunRequest request{.protocol = GetParam().protocol,
-                       .scenario = {},
+                       .scenario = GetParam().scenario,
                        .seed = seed,
                        .set = {{"loss", "15"}, {"duplicate", GetParam().duplicate}},
                        .interventions = crashes_for(GetParam(), seed)};
     if (*GetParam().keep != 0) {
       request.set.emplace_back("keep", GetParam().keep);
+    }
+    if (*GetParam().switched_on != 0) {
+      request.set.emplace_back(GetParam().switched_on, "1");
     }
     const auto record = all_protocols().run(request);
     ASSERT_TRUE(record.has_value()) << record.error().context;
@@ -69,9 +74,14 @@ INSTANTIATE_TEST_SUITE_P(
                     Case{"multi_paxos", {"n1", "n2", "n3"}}, Case{"zab", {"n1", "n2", "n3"}},
                     Case{"raft", {"n1", "n2", "n3"}, "15", "1", 2500},
                     Case{"multi_paxos", {"n1", "n2", "n3"}, "15", "1", 2500},
-                    Case{"zab", {"n1", "n2", "n3"}, "15", "1", 2500}),
+                    Case{"zab", {"n1", "n2", "n3"}, "15", "1", 2500},
+                    Case{"primary_backup", {"n2", "n3", "directory"}, "15", "", 1500},
+                    Case{"primary_backup", {"n1", "directory"}, "15", "", 2500, "availability"},
+                    Case{"chain", {"n1", "n3", "directory"}, "15", "", 2200, "new_tail"},
+                    Case{"leaderless", {"n1", "n2"}, "15", "", 900, "quorums", "context"}),
     [](const auto& info) {
-      return std::string(info.param.protocol) + (*info.param.keep == 0 ? "" : "_with_snapshots");
+      return std::string(info.param.protocol) + (*info.param.keep == 0 ? "" : "_with_snapshots") +
+             (*info.param.scenario == 0 ? "" : "_") + info.param.scenario;
     });
 
 }  // namespace

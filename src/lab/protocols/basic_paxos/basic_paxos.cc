@@ -26,7 +26,8 @@ void check_basic_paxos(const RunContext& context, const Record& record, Judge& j
 
 // The example of the lecture: the number is what a proposer bribes with, 1 and 2 the offers.
 const std::vector<Setting> kExample = even({{"learners", "0"}, {"patience", "150"}});
-const std::vector<Setting> kDuel = even({{"patience", "30"}, {"back_off", "none"}});
+const std::vector<Setting> kDuel =
+    even({{"patience", "30"}, {"back_off", "none"}, {"time_limit", "400"}});
 const std::vector<Setting> kBackOff = even({{"patience", "30"}, {"back_off", "random"}});
 // a2 is back with or without its memory when p2 asks a2 and a3.
 const std::vector<std::string_view> kForgetful{"crash a2 at 100ms", "restart a2 at 150ms",

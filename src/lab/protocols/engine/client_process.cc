@@ -1,8 +1,16 @@
 #include "lab/protocols/engine/client_process.h"
 
+#include "lab/protocols/engine/appointment_wire.h"
+
 #include <fmt/format.h>
 
 namespace ostraka::lab::engine {
+namespace {
+
+// Who is appointed and does not serve yet is about to.
+constexpr base::Duration kPauseAfterRefusal = base::Duration::milliseconds(300);
+
+}  // namespace
 
 void ClientProcess::step(const Event& event, Effects& effects) {
   if (const auto* input = std::get_if<Input>(&event.body)) {
@@ -13,25 +21,51 @@ void ClientProcess::step(const Event& event, Effects& effects) {
   } else if (const auto* received = std::get_if<Received>(&event.body)) {
     on_message(*received->message, event.now, effects);
   } else if (std::holds_alternative<TimerFired>(event.body)) {
-    node_ = node_ % nodes_ + 1;
+    node_ = appointment_.has_value() ? appointment_->primary.value() : node_ % nodes_ + 1;
     ask(event.now, effects);
   }
 }
 
+std::uint32_t ClientProcess::node_by(const model::Appointment& appointment) const {
+  const bool is_for_tail = !wanted_.front().has_value() && !appointment.tail().is_none();
+  return (is_for_tail ? appointment.tail() : appointment.primary).value();
+}
+
+// A write that its primary has is not sent again: only the backups that it waits for have changed.
+void ClientProcess::on_appointment(model::Appointment told, base::Instant now, Effects& effects) {
+  if (!appointment_.has_value() || told.serial <= appointment_->serial) {
+    return;
+  }
+  const bool is_takeover = told.epoch != appointment_->epoch;
+  appointment_ = std::move(told);
+  if (!wanted_.empty() && (is_takeover || node_by(*appointment_) != node_)) {
+    node_ = node_by(*appointment_);
+    ask(now, effects);
+  }
+}
+
 void ClientProcess::on_message(const Message& message, base::Instant now, Effects& effects) {
+  if (appointment_.has_value() && tells_appointment(message)) {
+    on_appointment(appointment_in(message, *appointment_), now, effects);
+    return;
+  }
   if (wanted_.empty() || message.fields.integer("number") != number_) {
     return;  // an answer that came twice
   }
-  if (message.kind == "redirect") {
-    if (const std::int64_t leader = message.hidden.integer("leader"); leader != 0) {
+  if (message.kind == "redirect" || message.kind == "refused") {
+    const std::int64_t leader = message.kind == "refused" ? 0 : message.hidden.integer("leader");
+    if (leader != 0) {
       node_ = static_cast<std::uint32_t>(leader);
       ask(now, effects);
+    } else if (appointment_.has_value()) {
+      effects.arm("again", now + kPauseAfterRefusal);
     }
     return;  // nobody leads: the timer asks again
   }
   if (const Wanted& value = wanted_.front(); value.has_value()) {
-    effects.output("acknowledged", {{"number", number_}, {"value", *value}},
-                   fmt::format("{} is written", *value));
+    Fields told = message.fields;
+    told.set("value", *value);
+    effects.output("acknowledged", std::move(told), fmt::format("{} is written", *value));
   } else {
     const Value& values = message.fields["values"];
     effects.output("read", {{"number", number_}, {"values", values}},
@@ -49,6 +83,9 @@ void ClientProcess::on_message(const Message& message, base::Instant now, Effect
 void ClientProcess::begin(base::Instant now, Effects& effects) {
   if (!wanted_.front().has_value()) {
     effects.output("asks", {{"number", number_}}, "wants to read");
+  }
+  if (appointment_.has_value()) {
+    node_ = node_by(*appointment_);
   }
   ask(now, effects);
 }

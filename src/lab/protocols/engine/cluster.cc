@@ -104,28 +104,9 @@ void check_durability(const Record& record, Judge& judge) {
 }
 
 void check(const RunContext&, const Record& record, Judge& judge) {
-  for (const RecordEvent* event : outputs_of(record, "invariant")) {
-    judge.violated("invariants", {event->id}, event->fields.text("text"));
-  }
-  check_leaders(record, judge);
+  check_service(record, judge);
   check_order(record, judge);
-  check_reads(record, judge);
   check_durability(record, judge);
-  std::size_t wanted = 0;
-  std::vector<EventId> done;
-  for (const RecordEvent& event : record.events) {
-    if (event.process.is_none() || !is_up_at_end(record, event.process)) {
-      continue;
-    }
-    if (event.kind == EventKind::input && (event.topic == "write" || event.topic == "read")) {
-      ++wanted;
-    } else if (event.topic == "acknowledged" || event.topic == "read") {
-      done.push_back(event.id);
-    }
-  }
-  const std::size_t count = done.size();
-  judge.eventually("progress", count == wanted, std::move(done),
-                   fmt::format("{} of {} writes and reads are done", count, wanted));
 }
 
 std::vector<std::string_view> assumptions() {
@@ -150,9 +131,46 @@ std::vector<Property> properties() {
 
 }  // namespace
 
-std::vector<Parameter> cluster_parameters(std::vector<std::string_view> bugs) {
+void check_service(const Record& record, Judge& judge) {
+  for (const RecordEvent* event : outputs_of(record, "invariant")) {
+    judge.violated("invariants", {event->id}, event->fields.text("text"));
+  }
+  check_leaders(record, judge);
+  check_reads(record, judge);
+  std::size_t wanted = 0;
+  std::vector<EventId> done;
+  for (const RecordEvent& event : record.events) {
+    if (event.process.is_none() || !is_up_at_end(record, event.process)) {
+      continue;
+    }
+    if (event.kind == EventKind::input && (event.topic == "write" || event.topic == "read")) {
+      ++wanted;
+    } else if (event.topic == "acknowledged" || event.topic == "read") {
+      done.push_back(event.id);
+    }
+  }
+  const std::size_t count = done.size();
+  judge.eventually("progress", count == wanted, std::move(done),
+                   fmt::format("{} of {} writes and reads are done", count, wanted));
+}
+
+std::vector<Property> service_properties() {
+  std::vector<Property> all = properties();
+  std::erase_if(all, [](const Property& each) {
+    return each.name == "same_order" || each.name == "durability";
+  });
+  return all;
+}
+
+Parameter bug_parameter(std::vector<std::string_view> bugs) {
   bugs.insert(bugs.begin(), "none");
-  const auto last_bug = static_cast<std::int64_t>(bugs.size()) - 1;
+  return {.name = "bug",
+          .max = static_cast<std::int64_t>(bugs.size()) - 1,
+          .doc = "planted into the engine, to show the checker at work",
+          .choices = std::move(bugs)};
+}
+
+std::vector<Parameter> cluster_parameters(std::vector<std::string_view> bugs) {
   return {{"nodes", 1, 7, 3, "", "processes n1, n2, …"},
           {"clients", 1, 3, 1, "", "processes c1, c2, …"},
           {"heartbeat", 10, 1000, 100, "ms", "between the heartbeats of a leader"},
@@ -165,8 +183,7 @@ std::vector<Parameter> cluster_parameters(std::vector<std::string_view> bugs) {
           {"patience", 50, 10'000, 400, "ms", "a client asks the next node after so long"},
           {"voters", 0, 7, 0, "", "n1, … that vote at first, if not all; the others wait"},
           {"keep", 0, 100, 0, "", "entries in a log before a snapshot takes their place; 0 = all"},
-          {"bug", 0, last_bug, 0, "", "planted into the engine, to show the checker at work",
-           std::move(bugs)}};
+          bug_parameter(std::move(bugs))};
 }
 
 Setup make_cluster(const RunContext& context, const Spec& spec) {

@@ -17,10 +17,14 @@ namespace ostraka::lab::engine {
 // nodes (n1, n2, …), clients (c1, …), heartbeat, election_min, election_max, lease,
 // clock_n1 to clock_n3, patience, voters, keep, and `bug` with `bugs` behind "none" as its choices.
 [[nodiscard]] std::vector<Parameter> cluster_parameters(std::vector<std::string_view> bugs);
+[[nodiscard]] Parameter bug_parameter(std::vector<std::string_view> bugs);
 [[nodiscard]] Setup make_cluster(const RunContext& context, const Spec& spec);
 // `engine` with family, assumptions, defaults, checker, and the properties invariants, same_order,
 // one_leader, fresh_reads, durability, progress.
 [[nodiscard]] Declaration declare(Declaration engine);
+// Of these, what clients see of any engine: invariants, one_leader, fresh_reads, progress.
+[[nodiscard]] std::vector<Property> service_properties();
+void check_service(const Record& record, Judge& judge);
 
 // A leader answers reads by its lease.
 [[nodiscard]] Scenario reads_by_lease();

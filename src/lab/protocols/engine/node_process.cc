@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/plant_bug.h"
 #include "base/result.h"
+#include "lab/protocols/engine/appointment_wire.h"
 
 #include <fmt/format.h>
 
@@ -18,11 +19,6 @@ constexpr std::array<std::string_view, 5> kRoles{"learner", "follower", "pre-can
                                                  "candidate", "leader"};
 
 std::uint64_t number_of(const Value& value) { return static_cast<std::uint64_t>(value.integer()); }
-
-// What the log holds of a client's request.
-std::string payload_of(ProcessId client, const Fields& fields) {
-  return fmt::format("{}#{}:{}", client.value(), fields.integer("number"), fields.text("value"));
-}
 
 Message redirect_to(model::NodeId leader, std::int64_t number) {
   return {.kind = "redirect",
@@ -56,6 +52,7 @@ NodeProcess::NodeProcess(const Birth& birth, Options options)
                                  .seed = birth.seed,
                                  .now = birth.now});
   options_.watch->up[node_] = engine_.get();
+  appointed_.is_founder = !birth.is_restart;
 }
 
 NodeProcess::~NodeProcess() {
@@ -104,6 +101,9 @@ void NodeProcess::step(const Event& event, Effects& effects) {
 
 void NodeProcess::on(const Started&, base::Instant now, Effects& out) {
   drive(protocol::Started{}, now, out);
+  if (is_appointed()) {
+    find_appointment(now, out);
+  }
 }
 
 void NodeProcess::on(const TimerFired& fired, base::Instant now, Effects& out) {
@@ -131,9 +131,14 @@ void NodeProcess::on(const Received& received, base::Instant now, Effects& out) 
     on_snapshot(received.from, *received.message, now, out);
     return;
   }
+  if (tells_appointment(*received.message)) {
+    take_appointment(appointment_in(*received.message, *options_.appointing.first), now, out);
+    return;
+  }
   incoming_.clear();
   const protocol::Message message =
       from_lab(*options_.spec, received.from, self_, *received.message, incoming_);
+  note_chain(message);
   drive(protocol::Received{&message}, now, out);
   incoming_.clear();
 }
@@ -211,6 +216,9 @@ void NodeProcess::on_request(ProcessId client, const Fields& fields, base::Insta
     requests_[proposed.index] = {client, fields.integer("number"), proposed.term};
   }
   out.at(options_.spec->propose_step);
+  if (is_appointed() && !effects_.failed.empty()) {
+    out.send(client, "refused", {{"number", fields.integer("number")}, {"why", "no backups"}});
+  }
   settle(now, out);
 }
 
@@ -218,14 +226,15 @@ void NodeProcess::on_request(ProcessId client, const Fields& fields, base::Insta
 void NodeProcess::on_read(ProcessId client, const Fields& fields, base::Instant now, Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
   const std::int64_t number = fields.integer("number");
-  if (status.role != protocol::Role::leader) {
+  const bool is_tail_with_lease = engine_->tail_lease_covers(now);
+  if (status.role != protocol::Role::leader && !is_tail_with_lease) {
     out.send(client, redirect_to(status.leader, number));
     return;
   }
   // Unlike those of any other node: the watchers tell reads by it.
   const protocol::RequestId id{std::uint64_t{node_.value()} << 32 | ++last_request_};
   options_.watch->invariants->observe_read_asked(node_, id);
-  if (engine_->lease_covers(now)) {
+  if (is_tail_with_lease || engine_->lease_covers(now)) {
     out.at(options_.spec->read_step);
     out.note("lease", "answers by its lease");
     options_.watch->invariants->observe_read_ready(node_, id, status.commit);
@@ -276,6 +285,7 @@ void NodeProcess::settle(base::Instant now, Effects& out) {
   take_rest(out);
   take_reads();
   take_changes(out);
+  ask_directory(out);
   take_snapshots(now, out);
   options_.watch->invariants->observe_state(node_, engine_->status(), engine_->configuration());
   apply(now, out);
@@ -397,16 +407,27 @@ void NodeProcess::take_rest(Effects& out) {
     }
   }
   if (effects_.role_change) {
-    const protocol::RoleChange& change = *effects_.role_change;
-    out.at(spec.role_step);
-    const std::string text =
-        fmt::format("{} in {} {}", kRoles.at(static_cast<std::size_t>(change.role)), spec.term_name,
-                    name_of_term(spec, change.term));
-    if (change.role == protocol::Role::leader) {
-      out.output("leads", {{"term", change.term.value()}}, text);
-    } else {
-      out.note("role", text);
+    tell_role(*effects_.role_change, out);
+  }
+}
+
+void NodeProcess::tell_role(const protocol::RoleChange& change, Effects& out) {
+  const Spec& spec = *options_.spec;
+  const bool leads = change.role == protocol::Role::leader;
+  out.at(spec.role_step);
+  if (is_appointed()) {
+    if (leads) {
+      tell_leading(change.term, out);
     }
+    return;  // what the others are, the directory has said
+  }
+  const std::string text =
+      fmt::format("{} in {} {}", kRoles.at(static_cast<std::size_t>(change.role)), spec.term_name,
+                  name_of_term(spec, change.term));
+  if (leads) {
+    out.output("leads", {{"term", change.term.value()}}, text);
+  } else {
+    out.note("role", text);
   }
 }
 
@@ -448,7 +469,10 @@ void NodeProcess::apply_one(model::LogIndex index, Effects& out) {
   }
   const auto request = requests_.extract(index);
   if (!request.empty() && request.mapped().term == term) {
-    out.send(request.mapped().client, "done", {{"number", request.mapped().number}});
+    answer_write(request.mapped().client, request.mapped().number, out);
+  } else if (appointed_.to_answer.erase({index, term}) != 0 && !text.empty()) {
+    const auto [client, number] = sender_of(text);
+    answer_write(client, number, out);
   }
 }
 
@@ -467,7 +491,8 @@ void NodeProcess::watch(base::Instant now, Effects& out) {
 
 void NodeProcess::show(Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
-  out.show("role", std::string(kRoles.at(static_cast<std::size_t>(status.role))));
+  out.show("role", is_appointed() ? place(status)
+                                  : std::string(kRoles.at(static_cast<std::size_t>(status.role))));
   out.show(std::string(options_.spec->term_name), name_of_term(*options_.spec, status.term));
   out.show("state", Value(state_).render());
   LogView log{.first = compacted_.value() + 1,

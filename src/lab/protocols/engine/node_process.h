@@ -31,6 +31,11 @@ struct Watch {
 
 class NodeProcess final : public Process {
  public:
+  // Of an engine whose leader is appointed; the others have neither.
+  struct Appointing {
+    ProcessId directory = {};
+    std::shared_ptr<const model::Appointment> first = {};
+  };
   struct Options {
     const Spec* spec = nullptr;
     protocol::Settings settings;
@@ -38,11 +43,14 @@ class NodeProcess final : public Process {
     std::uint64_t keep = 0;  // entries before a snapshot takes their place; 0 = for ever
     base::PlantedBug bug = base::PlantedBug::none;
     std::shared_ptr<Watch> watch;  // of all nodes of the run
+    Appointing appointing = {};
   };
 
   NodeProcess(const Birth& birth, Options options);
   ~NodeProcess() override;
   void step(const Event& event, Effects& effects) override;
+  // True: the copy held writes that a takeover has lost, and is erased. It takes no further step.
+  [[nodiscard]] bool give_up_if_parted(Effects& out);
 
  private:
   struct PendingWrite {
@@ -86,6 +94,7 @@ class NodeProcess final : public Process {
   void take_append(Effects& out);
   void take_messages(Effects& out);
   void take_rest(Effects& out);
+  void tell_role(const protocol::RoleChange& change, Effects& out);
   void apply(base::Instant now, Effects& out);
   void apply_one(model::LogIndex index, Effects& out);
   void send(const protocol::Message& message, const Payloads& payloads, Effects& out);
@@ -99,6 +108,16 @@ class NodeProcess final : public Process {
   void forget(model::LogIndex upto);
   void adopt(const Fields& fields);
   [[nodiscard]] Fields snapshot() const;
+  // node_appointed.cc
+  [[nodiscard]] bool is_appointed() const { return options_.appointing.first != nullptr; }
+  void find_appointment(base::Instant now, Effects& out);
+  void take_appointment(model::Appointment told, base::Instant now, Effects& out);
+  void ask_directory(Effects& out);
+  void note_chain(const protocol::Message& message);
+  void answer_write(ProcessId client, std::int64_t number, Effects& out);
+  [[nodiscard]] std::string place(const protocol::ProtocolStatus& status) const;
+  void tell_leading(model::Term epoch, Effects& out);
+
   void watch(base::Instant now, Effects& out);
   void show(Effects& out);
 
@@ -130,6 +149,12 @@ class NodeProcess final : public Process {
   std::optional<SnapshotWrite> installing_;  // of another node
   std::optional<SnapshotWrite> compacting_;  // its own
   std::map<model::NodeId, model::LogIndex> sending_;
+  struct {
+    bool is_founder = false;  // in its first life
+    std::shared_ptr<const model::Appointment> known;
+    // Came along the whole chain to this tail.
+    std::set<std::pair<model::LogIndex, model::Term>> to_answer;
+  } appointed_;
 };
 
 }  // namespace ostraka::lab::engine

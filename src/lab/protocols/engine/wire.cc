@@ -112,6 +112,15 @@ Fields fields_for_people(const Spec& spec, const protocol::Message& message,
 
 std::string name_of_node(std::uint64_t node) { return fmt::format("n{}", node); }
 
+std::string payload_of(ProcessId client, const Fields& request) {
+  return fmt::format("{}#{}:{}", client.value(), request.integer("number"), request.text("value"));
+}
+
+std::pair<ProcessId, std::int64_t> sender_of(std::string_view payload) {
+  return {ProcessId{static_cast<std::uint32_t>(number_in(payload, 10))},
+          static_cast<std::int64_t>(number_in(payload.substr(payload.find('#') + 1), 10))};
+}
+
 std::string words_of(std::string_view payload) {
   if (payload.empty()) {
     return "no-op";

@@ -26,6 +26,10 @@ using Payloads = std::map<std::pair<model::LogIndex, model::Term>, std::string>;
 [[nodiscard]] std::shared_ptr<const model::Configuration> configuration_in(std::string_view text);
 [[nodiscard]] model::Member member(std::uint32_t node);
 
+// What the log holds of a client's request with `number` and `value`, and whose it is.
+[[nodiscard]] std::string payload_of(ProcessId client, const Fields& request);
+[[nodiscard]] std::pair<ProcessId, std::int64_t> sender_of(std::string_view payload);
+
 // What an entry holds, for people: "x" of a client's request, "voters n1 n2 n4".
 [[nodiscard]] std::string words_of(std::string_view payload);
 [[nodiscard]] std::string name_of_node(std::uint64_t node);

@@ -1,0 +1,105 @@
+#include "lab/protocols/chain/chain.h"
+
+#include "lab/protocols/appointed/shard.h"
+#include "lab/protocols/engine/cluster.h"
+
+namespace ostraka::lab {
+namespace {
+
+using engine::read;
+using engine::write;
+
+Setup make_chain(const RunContext& context) {
+  using base::PlantedBug;
+  static const engine::Spec kSpec =
+      appointed::spec_with({PlantedBug::none, PlantedBug::appointed_counts_at_once});
+  return appointed::make_shard(context, kSpec, {.kind = model::ReplicationKind::chain});
+}
+
+// y is at the head at 430 ms, at the middle at 445 ms and at the tail at 460 ms.
+Scenario link_lost(std::string_view name, std::string_view title, std::string_view crash) {
+  return {.name = name,
+          .kind = ScenarioKind::famous_fix,
+          .title = title,
+          .inputs = {write(220, "c1", "x"), write(420, "c1", "y"), write(1420, "c1", "z"),
+                     read(1720, "c1")},
+          .interventions = {crash}};
+}
+
+// n2 misses y, and comes back.
+std::vector<Operation> rejoining() {
+  return {write(220, "c1", "x"), write(1120, "c1", "y"), write(1920, "c1", "z"), read(2220, "c1")};
+}
+
+std::vector<Scenario> chain_scenarios() {
+  return {
+      {.name = "writes",
+       .kind = ScenarioKind::normal,
+       .title = "Writes go from the head to the tail, which answers them, and the reads",
+       .set = {{"time_limit", "700"}},
+       .inputs = {write(220, "c1", "x"), write(320, "c1", "y"), read(520, "c1")}},
+      link_lost("lost_head",
+                "The head dies behind a write: the tail answers it, the middle is head",
+                "crash n1 at 440ms"),
+      link_lost("lost_middle", "The middle dies with a write: the head sends it to the tail itself",
+                "crash n2 at 448ms"),
+      link_lost("lost_tail", "The tail dies with a write: it is answered when the middle is tail",
+                "crash n3 at 463ms"),
+      {.name = "new_tail",
+       .kind = ScenarioKind::famous_fix,
+       .title = "A link that was left out comes back, catches up and becomes the tail",
+       .set = {{"time_limit", "2400"}},
+       .inputs = rejoining(),
+       .interventions = {"crash n2 at 350ms", "restart n2 at 1350ms"}},
+      {.name = "hasty_tail",
+       .kind = ScenarioKind::famous_failure,
+       .title = "Planted bug: the new tail is recorded before it has caught up",
+       .set = {{"bug", "counts_at_once"}, {"time_limit", "2400"}},
+       .inputs = rejoining(),
+       .interventions = {"crash n2 at 350ms", "restart n2 at 1350ms"},
+       .expect = {{"invariants", Verdict::violated}}},
+      {.name = "no_directory",
+       .kind = ScenarioKind::famous_failure,
+       .title = "Without the directory the chain serves as it stands, but cannot close",
+       .set = {{"time_limit", "1500"}},
+       .inputs = {write(220, "c1", "x"), write(420, "c1", "y")},
+       .interventions = {"crash directory at 150ms", "crash n3 at 350ms"},
+       .expect = {{"progress", Verdict::open}}}};
+}
+
+}  // namespace
+
+const Declaration& chain() {
+  constexpr std::string_view kPaper = "van Renesse and Schneider, section 3";
+  constexpr std::string_view kDesign = "docs/design/0021-appointed.md";
+  static const Declaration kDeclaration = appointed::declare(
+      {.name = "chain",
+       .title = "Chain replication",
+       .summary =
+           "Writes enter at the head and are answered at the tail; an engine of the product.",
+       .steps =
+           {{"The directory records the links of the chain in their order, and an epoch. It "
+             "takes a change only over the record before it.",
+             kPaper},
+            {"The head puts a write into its log. Each link passes on what is on its disk, and "
+             "tells the head, which sends again what was lost on the way.",
+             kPaper},
+            {"What the tail has stored is on every disk: it answers. The head learns it a hop "
+             "later, and answers as well.",
+             kPaper},
+            {"The tail answers reads while it has a lease, which the head grants with its "
+             "heartbeats; else the head does.",
+             kDesign},
+            {"The head asks to close the chain around a silent link, and to add a node that has "
+             "caught up as the new tail.",
+             kPaper},
+            {"A link that hears no head asks for the next epoch, the first link first. When that "
+             "is recorded and its promise is over, it is the head.",
+             kDesign}},
+       .parameters = appointed::shard_parameters(3, {}, {"counts_at_once"}),
+       .scenarios = chain_scenarios(),
+       .make = make_chain});
+  return kDeclaration;
+}
+
+}  // namespace ostraka::lab

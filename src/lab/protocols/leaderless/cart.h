@@ -1,0 +1,54 @@
+// The one key of a run, a shopping cart: what its values look like, and who keeps it.
+//
+// Threads: values that do not change.
+#pragma once
+
+#include "lab/core/parameters.h"
+#include "lab/core/process.h"
+#include "leaderless/record.h"
+#include "model/directory.h"
+#include "model/ids.h"
+#include "model/membership.h"
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ostraka::lab::quorums {
+
+inline constexpr std::string_view kKey = "cart";
+inline constexpr model::KeyspaceId kKeyspace = model::kPartitionedFirst;
+
+// The steps on the page.
+enum Step : int { coordinates = 1, reads, writes, merges, repairs, stands_in, compares };
+
+// A value is a set of items: "eggs+milk".
+using Items = std::set<std::string>;
+[[nodiscard]] Items items_in(const List& values);
+[[nodiscard]] std::string value_of(const Items& items);
+// Its siblings, the newest first.
+[[nodiscard]] List values_of(const ostraka::leaderless::Record& record);
+// "nothing", "milk", "siblings eggs | milk".
+[[nodiscard]] std::string words_of(const List& values);
+
+// The ring decides who owns the key; the nodes are named by it, so that n1, n2, … are its
+// preference list.
+class Cluster {
+ public:
+  explicit Cluster(const Parameters& parameters);
+
+  [[nodiscard]] const model::Directory& directory() const { return directory_; }
+  [[nodiscard]] const std::vector<model::Member>& members() const { return members_; }
+  [[nodiscard]] model::NodeId node_of(ProcessId process) const;
+  [[nodiscard]] ProcessId process_of(model::NodeId node) const;
+  [[nodiscard]] bool is_owner(ProcessId process) const;
+
+ private:
+  model::Directory directory_;
+  std::vector<model::Member> members_;
+  std::vector<model::NodeId> preference_;
+};
+
+}  // namespace ostraka::lab::quorums

@@ -1,0 +1,134 @@
+#include "lab/protocols/leaderless/client.h"
+
+#include "lab/protocols/leaderless/cart.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::lab::quorums {
+namespace {
+
+constexpr const char* kPatienceTimer = "patience";
+// A later life goes on with higher numbers: nodes take none twice.
+constexpr std::int64_t kRequestsPerMsMax = 10;
+// Longer than a node works on a request.
+constexpr base::Duration kClientPatience = base::Duration::milliseconds(1500);
+
+Operation operation_of(std::int64_t ms, std::string client, const char* kind, Fields fields) {
+  return {.at = base::Instant() + base::Duration::milliseconds(ms),
+          .process = std::move(client),
+          .kind = kind,
+          .fields = std::move(fields)};
+}
+
+std::string node_named(std::int64_t node) { return fmt::format("n{}", node); }
+
+}  // namespace
+
+Operation get(std::int64_t ms, std::string client, std::int64_t node) {
+  return operation_of(ms, std::move(client), "get", {{"via", node_named(node)}});
+}
+
+Operation add(std::int64_t ms, std::string client, std::int64_t node, std::string item) {
+  return operation_of(ms, std::move(client), "add",
+                      {{"item", std::move(item)}, {"via", node_named(node)}});
+}
+
+Operation set(std::int64_t ms, std::string client, std::int64_t node, std::string item) {
+  return operation_of(ms, std::move(client), "set",
+                      {{"item", std::move(item)}, {"via", node_named(node)}});
+}
+
+Operation of_all(Operation operation) {
+  operation.fields.set("level", "all");
+  return operation;
+}
+
+// By the numbers of router::Copies.
+Parameter level_parameter() {
+  return {.name = "level",
+          .max = static_cast<std::int64_t>(router::Copies::all),
+          .doc = "copies that clients wait for; with default and one, other nodes may stand in",
+          .choices = {"default", "one", "quorum", "all"}};
+}
+
+CartClient::CartClient(const Birth& birth, const Parameters& parameters)
+    : nodes_(parameters["nodes"]),
+      uses_context_(parameters.is_set("context")),
+      level_(static_cast<router::Copies>(parameters["level"])),
+      number_((birth.now - base::Instant()).as_milliseconds() * kRequestsPerMsMax) {}
+
+void CartClient::step(const Event& event, Effects& effects) {
+  effects.at(coordinates);
+  if (const auto* input = std::get_if<Input>(&event.body)) {
+    wanted_.push_back(*input);
+    if (wanted_.size() == 1) {
+      begin(event.now, effects);
+    }
+  } else if (const auto* received = std::get_if<Received>(&event.body)) {
+    if (!wanted_.empty() && received->message->fields.integer("number") == number_) {
+      on_answer(*received->message, event.now, effects);
+    }
+  } else if (std::holds_alternative<TimerFired>(event.body)) {
+    effects.output("failed", {{"why", "no answer"}}, "gives up: no answer");
+    end(event.now, effects);
+  }
+}
+
+void CartClient::begin(base::Instant now, Effects& effects) {
+  const Input& input = wanted_.front();
+  const std::string item = input.kind == "get" ? "" : input.fields.text("item");
+  const std::string wish = item.empty() ? "to read" : fmt::format("to {} {}", input.kind, item);
+  effects.output("begins", {{"kind", input.kind}, {"item", item}}, "wants " + wish);
+  effects.show("wants", wish);
+  ask(input.kind == "set" ? Message{.kind = "set", .fields = {{"value", item}}}
+                          : Message{.kind = uses_context_ ? "get_all" : "get", .fields = {}},
+      now, effects);
+}
+
+// With fewer nodes than the scenario has, the last one is asked.
+void CartClient::ask(Message request, base::Instant now, Effects& effects) {
+  const Fields& wish = wanted_.front().fields;
+  const std::int64_t node = std::min<std::int64_t>(std::stoll(wish.text("via").substr(1)), nodes_);
+  request.fields.set("number", ++number_);
+  request.hidden.set("copies", static_cast<int>(wish.has("level") ? router::Copies::all : level_));
+  effects.send(ProcessId{static_cast<std::uint32_t>(node)}, std::move(request));
+  effects.arm(kPatienceTimer, now + kClientPatience);
+}
+
+void CartClient::on_answer(const Message& answer, base::Instant now, Effects& effects) {
+  const Input& input = wanted_.front();
+  if (answer.kind == "failed") {
+    const std::string& why = answer.fields.text("why");
+    effects.output("failed", {{"why", why}}, "is refused: " + why);
+  } else if (!answer.fields.has("values")) {
+    const std::string& item = input.fields.text("item");
+    effects.output("written", {{"item", item}}, item + " is written");
+  } else {
+    const List& values = answer.fields.list("values");
+    effects.output("read", {{"values", values}}, "reads " + words_of(values));
+    if (input.kind == "add") {
+      Items items = items_in(values);
+      items.insert(input.fields.text("item"));
+      ask({.kind = uses_context_ ? "put" : "set",
+           .fields = {{"value", value_of(items)}},
+           .hidden = answer.hidden},
+          now, effects);
+      return;
+    }
+  }
+  end(now, effects);
+}
+
+void CartClient::end(base::Instant now, Effects& effects) {
+  wanted_.pop_front();
+  effects.disarm(kPatienceTimer);
+  effects.show("wants", "");
+  if (!wanted_.empty()) {
+    begin(now, effects);
+  }
+}
+
+}  // namespace ostraka::lab::quorums

@@ -1,0 +1,193 @@
+#include "lab/protocols/leaderless/leaderless.h"
+
+#include "lab/protocols/leaderless/cart.h"
+#include "lab/protocols/leaderless/client.h"
+#include "lab/protocols/leaderless/node.h"
+#include "lab/protocols/leaderless/properties.h"
+#include "model/replication_names.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <utility>
+
+namespace ostraka::lab {
+namespace {
+
+using quorums::add;
+using quorums::get;
+using quorums::of_all;
+using quorums::set;
+
+base::Status validate_quorums(const Parameters& parameters) {
+  for (const auto& [part, whole] :
+       {std::pair{"replicas", "nodes"}, {"read", "replicas"}, {"write", "replicas"}}) {
+    if (parameters[part] > parameters[whole]) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("{} is {}, but {} only {}", part, parameters[part], whole,
+                                    parameters[whole]));
+    }
+  }
+  return {};
+}
+
+Setup make_leaderless(const RunContext& context) {
+  const Parameters& parameters = context.parameters;
+  const auto cluster = std::make_shared<const quorums::Cluster>(parameters);
+  ostraka::leaderless::Options options;
+  options.repair_interval = parameters.milliseconds("repair");
+  Setup setup;
+  for (std::uint32_t i = 1; i <= parameters["nodes"]; ++i) {
+    setup.processes.push_back({fmt::format("n{}", i),
+                               cluster->is_owner(ProcessId{i}) ? "owner" : "other node",
+                               [cluster, options](const Birth& birth) {
+                                 return quorums::make_node(birth, cluster, options);
+                               }});
+  }
+  setup.processes.front().clock.offset = parameters.milliseconds("skew");
+  add_processes<quorums::CartClient>(setup, "c", "client", 2, parameters);
+  return setup;
+}
+
+// n3 misses the milk, and the next client comes through n3.
+Scenario missed_write(Scenario scenario) {
+  scenario.set.emplace_back("conflict", "last-writer-wins");
+  scenario.inputs = {add(320, "c1", 1, "milk"), add(520, "c2", 3, "eggs"), get(720, "c1", 1)};
+  scenario.interventions = {"drop n1.n3.store.1"};
+  return scenario;
+}
+
+// A client reaches only two nodes that own nothing, which have noticed that by then.
+Scenario owners_cut_off(Scenario scenario) {
+  scenario.set.insert(scenario.set.end(), {{"nodes", "5"}, {"time_limit", "2600"}});
+  scenario.inputs = {set(1220, "c2", 4, "milk"), get(1620, "c1", 1), get(2420, "c1", 1)};
+  scenario.interventions = {"partition n1,n2,n3,c1|n4,n5,c2 at 250ms until 1750ms"};
+  return scenario;
+}
+
+std::vector<Scenario> quorum_scenarios() {
+  return {
+      {.name = "quorums",
+       .kind = ScenarioKind::normal,
+       .title = "Two of three copies answer each request, so one of them may die",
+       .inputs = {set(320, "c1", 1, "milk"), add(520, "c2", 2, "eggs"), get(920, "c1", 3)},
+       .interventions = {"crash n3 at 450ms", "restart n3 at 750ms"}},
+      missed_write(
+          {.name = "lost_update",
+           .kind = ScenarioKind::famous_failure,
+           .title = "R + W ≤ N: a client reads an old cart, and writes the other's item away",
+           .set = {{"read", "1"}, {"write", "1"}},
+           .expect = {{"fresh_reads", Verdict::violated}, {"no_lost_write", Verdict::violated}}}),
+      missed_write({.name = "overlap",
+                    .kind = ScenarioKind::famous_fix,
+                    .title = "R + W > N: the same, but the read meets a copy that has the item"}),
+      {.name = "anti_entropy",
+       .kind = ScenarioKind::normal,
+       .title = "A copy misses a write that nobody reads: comparing trees of hashes finds it",
+       .set = {{"repair", "600"}},
+       .inputs = {set(320, "c1", 1, "milk")},
+       .interventions = {"drop n1.n3.store.1"}}};
+}
+
+std::vector<Scenario> conflict_scenarios() {
+  return {
+      {.name = "clock_skew",
+       .kind = ScenarioKind::famous_failure,
+       .title = "Last writer wins, and the clock of n1 is ahead: the later write loses",
+       .set = {{"read", "1"}, {"write", "1"}, {"conflict", "last-writer-wins"}, {"skew", "500"}},
+       .inputs = {set(320, "c1", 1, "tea"), set(420, "c2", 3, "coffee"), of_all(get(820, "c2", 3))},
+       .interventions = {"partition n1,c1|n2,n3,c2 at 280ms until 480ms"},
+       .expect = {{"fresh_reads", Verdict::violated}, {"no_lost_write", Verdict::violated}}},
+      {.name = "siblings",
+       .kind = ScenarioKind::famous_fix,
+       .title = "Both sides of a partition write: both values stay, until a context replaces them",
+       .set = {{"read", "1"}, {"write", "1"}, {"context", "1"}},
+       .inputs = {add(320, "c1", 1, "milk"), add(330, "c2", 3, "eggs"),
+                  of_all(add(720, "c1", 1, "bread")), get(920, "c2", 3)},
+       .interventions = {"partition n1,c1|n2,n3,c2 at 280ms until 480ms"}},
+      owners_cut_off(
+          {.name = "sloppy_quorum",
+           .kind = ScenarioKind::famous_failure,
+           .title = "Other nodes stand in for the owners: reads miss the write until its hand-off",
+           .expect = {{"fresh_reads", Verdict::violated}}}),
+      owners_cut_off({.name = "strict_quorum",
+                      .kind = ScenarioKind::famous_failure,
+                      .title = "The same, but only owners count: no stale read, and no write",
+                      .set = {{"level", "quorum"}},
+                      .expect = {{"available", Verdict::violated}}})};
+}
+
+std::vector<Scenario> leaderless_scenarios() {
+  std::vector<Scenario> all = quorum_scenarios();
+  for (Scenario& each : conflict_scenarios()) {
+    all.push_back(std::move(each));
+  }
+  return all;
+}
+
+std::vector<Parameter> leaderless_parameters() {
+  return {{"nodes", 2, 6, 3, "", "processes n1, n2, …, in the order of the ring behind the key"},
+          {"replicas", 1, 5, 3, "", "N: the first so many of them own the key"},
+          {"read", 1, 5, 2, "", "R: copies that a read waits for, also the one before a write"},
+          {"write", 1, 5, 2, "", "W: copies that a write waits for"},
+          {"conflict",
+           0,
+           1,
+           0,
+           "",
+           "what becomes of writes that have not seen each other",
+           {model::kConflictRuleNames.begin(), model::kConflictRuleNames.end()}},
+          {"context", 0, 1, 0, "", "clients read all siblings, and write with their context"},
+          quorums::level_parameter(),
+          {"skew", 0, 60'000, 0, "ms", "so far the clock of n1 is ahead"},
+          {"repair", 100, 60'000, 2000, "ms", "between two comparisons with the same owner"}};
+}
+
+std::vector<AlgorithmStep> leaderless_steps() {
+  constexpr std::string_view kDesign = "docs/design/0022-leaderless.md";
+  return {{"A client asks any node. An owner of the key coordinates; another node passes the "
+           "request on, unless it reaches no owner.",
+           "Dynamo, section 4.5"},
+          {"The coordinator asks all owners for their copies, and goes on with the first R. A "
+           "write begins so, too.",
+           "Dynamo, section 4.5"},
+          {"A write replaces what was read, or what its context names. It goes to all owners, and "
+           "is answered when W have it on disk.",
+           "Dynamo, section 4.5"},
+          {"A copy merges what it gets with what it has. Of values that have not seen each other "
+           "both stay, as siblings, or only the later one by the clocks.",
+           "Preguiça and others, Dotted version vectors"},
+          {"A read that finds copies to differ stores their merge at R of them before it answers.",
+           kDesign},
+          {"For owners that are silent the next nodes of the ring stand in. They hand the record "
+           "off when owners are back, and forget it.",
+           "Dynamo, section 4.6"},
+          {"Owners compare trees of hashes now and then, descend where they differ, and fetch "
+           "those records.",
+           "Dynamo, section 4.7"}};
+}
+
+}  // namespace
+
+const Declaration& leaderless() {
+  static const Declaration kDeclaration{
+      .name = "leaderless",
+      .title = "Leaderless quorums",
+      .family = "replication without elections",
+      .summary = "Any node takes a write, and copies merge afterwards; the product's own service.",
+      .assumptions = {"Processes crash and come back with their stable storage; none lies.",
+                      "Messages may be lost, duplicated, late and out of order, never corrupted.",
+                      "Who is on the ring does not change during a run.",
+                      "Wall clocks decide between concurrent writes, and nothing else."},
+      .steps = leaderless_steps(),
+      .parameters = leaderless_parameters(),
+      .defaults = even({{"disk", "2"}, {"time_limit", "1100"}}),
+      .properties = quorums::cart_properties(),
+      .scenarios = leaderless_scenarios(),
+      .validate = validate_quorums,
+      .make = make_leaderless,
+      .check = quorums::check_cart};
+  return kDeclaration;
+}
+
+}  // namespace ostraka::lab

@@ -1,0 +1,141 @@
+// The ports of the product on the events and effects of a process: what the leaderless service has
+// in place of a reactor, a log on disk and connections. They only collect; the process carries out.
+//
+// Threads: none.
+#pragma once
+
+#include "base/time.h"
+#include "lab/core/process.h"
+#include "peer/transport.h"
+#include "port/executor.h"
+#include "port/log_store.h"
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::lab::quorums {
+
+// A step of the process is a turn, and all timers are one of the process.
+class StepExecutor final : public port::Executor {
+ public:
+  explicit StepExecutor(base::Instant now) : now_(now) {}
+
+  void begin_step(base::Instant now) { now_ = now; }
+  void fire_due();
+  // Runs all that was posted. Returns when the next timer is due, by the clock of the process.
+  [[nodiscard]] base::Instant end_step();
+
+  [[nodiscard]] base::Instant now() override;
+  [[nodiscard]] base::WallTime wall_now() override;
+  void post(port::Closure closure) override { posted_.push_back(std::move(closure)); }
+  void post_end_of_turn(port::Closure closure) override { last_.push_back(std::move(closure)); }
+  void post_remote(port::Closure closure) override { post(std::move(closure)); }
+  [[nodiscard]] std::unique_ptr<port::Timer> make_timer(port::Closure on_fire) override;
+  void run_blocking(unsigned lane, port::Closure job, port::Closure done) override;
+
+ private:
+  class StepTimer;
+  using Due = std::pair<base::Instant, std::uint64_t>;  // when, and the how-manieth
+
+  base::Instant now_;
+  std::deque<port::Closure> posted_;
+  std::deque<port::Closure> last_;
+  std::map<Due, port::Closure*> armed_;
+  std::uint64_t armings_ = 0;
+};
+
+// One log that only grows, in the stable storage of the process.
+class StoredLog final : public port::LogStore {
+ public:
+  explicit StoredLog(const Storage& storage);
+
+  // Before take_recovered().
+  [[nodiscard]] const std::vector<port::LogEntry>& found() const { return found_.entries; }
+  // What was appended in this step becomes its writes.
+  void write(Effects& effects);
+  // The entries that are durable by this token; tell_durable() lets the service know.
+  [[nodiscard]] std::vector<port::LogEntry> take_durable(WriteToken token);
+  void tell_durable();
+
+  [[nodiscard]] base::Result<port::RecoveredLog> take_recovered(model::ShardId) override {
+    return std::exchange(found_, {});
+  }
+  void attach(model::ShardId, port::DurableListener& listener) override { listener_ = &listener; }
+  void append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write) override;
+  [[nodiscard]] port::LogStoreStats stats() const override { return {}; }
+
+  // Of shards and checkpoints, which a run does not have.
+  [[nodiscard]] std::vector<model::ShardId> shards() const override { unused(); }
+  void read(model::ShardId, model::LogIndex, model::LogIndex, std::size_t, OnRead) override {
+    unused();
+  }
+  void compact(model::ShardId, model::LogIndex, model::Term) override { unused(); }
+  void reset(model::ShardId, std::uint64_t, model::LogIndex, model::Term,
+             const protocol::HardState&) override {
+    unused();
+  }
+  void start_behind(model::ShardId, std::uint64_t, model::LogIndex, model::Term) override {
+    unused();
+  }
+  [[nodiscard]] std::uint64_t pinned_bytes(model::ShardId) const override { unused(); }
+
+ private:
+  struct Appended {
+    std::uint64_t cookie = 0;
+    std::vector<port::LogEntry> entries;
+    WriteToken token = {};  // none until its step ends
+  };
+  [[noreturn]] static void unused();
+
+  port::RecoveredLog found_;
+  port::DurableListener* listener_ = nullptr;
+  std::deque<Appended> appended_;
+  std::uint64_t durable_ = 0;
+};
+
+// Everybody is connected all the time; what becomes of a frame is up to the laboratory's network.
+class FrameCollector final : public peer::Transport {
+ public:
+  struct Frame {
+    model::NodeId to;
+    std::string body;
+  };
+  [[nodiscard]] std::vector<Frame> take() { return std::exchange(frames_, {}); }
+
+  bool send_frame(model::NodeId to, peer::Channel, peer::FrameType, model::ShardId,
+                  base::ByteView body) override {
+    frames_.push_back({to, std::string(body)});
+    return true;
+  }
+
+  // Of the node around the service, which a run does not have.
+  [[nodiscard]] base::Status start(const std::string&, peer::TransportHandler&) override {
+    unused();
+  }
+  [[nodiscard]] base::Status listen(const std::string&) override { unused(); }
+  void set_members(std::span<const model::Member>) override { unused(); }
+  void set_cluster_version(model::ClusterVersion) override { unused(); }
+  void try_address(model::NodeId, const std::string&) override { unused(); }
+  bool send(model::ShardId, const protocol::Message&, std::span<const base::Buffer>) override {
+    unused();
+  }
+  void call_address(const std::string&, peer::FrameType, base::ByteView, base::Instant,
+                    OnReply) override {
+    unused();
+  }
+  [[nodiscard]] std::vector<peer::PeerConnectionStatus> status() const override { unused(); }
+  void stop() override { unused(); }
+
+ private:
+  [[noreturn]] static void unused();
+
+  std::vector<Frame> frames_;
+};
+
+}  // namespace ostraka::lab::quorums

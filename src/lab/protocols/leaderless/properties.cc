@@ -1,0 +1,152 @@
+#include "lab/protocols/leaderless/properties.h"
+
+#include "lab/protocols/leaderless/cart.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace ostraka::lab::quorums {
+namespace {
+
+// An operation of a client, by its outputs; null what it did not come to.
+struct Attempt {
+  const RecordEvent* begins = nullptr;
+  const RecordEvent* read = nullptr;
+  const RecordEvent* written = nullptr;
+
+  [[nodiscard]] const std::string& item() const { return begins->fields.text("item"); }
+};
+
+std::vector<Attempt> attempts_in(const Record& record) {
+  std::vector<Attempt> all;
+  std::map<ProcessId, std::size_t> latest;
+  for (const RecordEvent* event : events_of(record, EventKind::output)) {
+    if (event->topic == "begins") {
+      latest[event->process] = all.size();
+      all.push_back({.begins = event});
+    } else if (event->topic == "read") {
+      all.at(latest.at(event->process)).read = event;
+    } else if (event->topic == "written") {
+      all.at(latest.at(event->process)).written = event;
+    }
+  }
+  return all;
+}
+
+// A `set` rightly takes away all items but those that were written after it was done.
+bool may_be_replaced(const Attempt& write, const std::vector<Attempt>& all, EventId until) {
+  return std::ranges::any_of(all, [&](const Attempt& other) {
+    const bool is_earlier = other.written != nullptr && other.written->id < write.begins->id;
+    return &other != &write && other.begins->fields.text("kind") == "set" && !is_earlier &&
+           other.begins->id <= until;
+  });
+}
+
+bool shows(const RecordEvent& event, const std::string& item) {
+  return items_in(event.fields.list("values")).contains(item);
+}
+
+void check_reads(const Record& record, const std::vector<Attempt>& all, Judge& judge) {
+  for (const Attempt& reader : all) {
+    for (const Attempt& write : all) {
+      if (reader.read != nullptr && write.written != nullptr &&
+          write.written->id < reader.begins->id && !shows(*reader.read, write.item()) &&
+          !may_be_replaced(write, all, reader.read->id)) {
+        judge.violated("fresh_reads", {write.written->id, reader.begins->id, reader.read->id},
+                       fmt::format("{} was written before {} asked, which reads {}", write.item(),
+                                   record.name_of(reader.read->process),
+                                   words_of(reader.read->fields.list("values"))));
+      }
+    }
+  }
+}
+
+// The counter-example ends where the last copy gives the item up.
+void check_writes(const Record& record, const std::vector<Attempt>& all, Judge& judge) {
+  const std::vector<const RecordEvent*> changes = outputs_of(record, "holds");
+  for (const Attempt& write : all) {
+    if (write.written == nullptr || may_be_replaced(write, all, record.events.back().id)) {
+      continue;
+    }
+    std::set<ProcessId> holders;
+    const RecordEvent* last = write.written;
+    for (const RecordEvent* change : changes) {
+      if (shows(*change, write.item())) {
+        holders.insert(change->process);
+      } else if (holders.erase(change->process) != 0) {
+        last = change;
+      }
+    }
+    if (holders.empty()) {
+      const std::string instead =
+          last == write.written
+              ? "none ever had it"
+              : fmt::format("the last, {}, has {} in its place", record.name_of(last->process),
+                            words_of(last->fields.list("values")));
+      std::set<EventId> events{write.written->id, last->id};
+      judge.violated("no_lost_write", {events.begin(), events.end()},
+                     fmt::format("{} was told that {} is written, and no node has it: {}",
+                                 record.name_of(write.written->process), write.item(), instead));
+    }
+  }
+}
+
+void check_answers(const Record& record, const std::vector<Attempt>& all, Judge& judge) {
+  for (const RecordEvent* failure : outputs_of(record, "failed")) {
+    judge.violated("available", {failure->id},
+                   fmt::format("a request of {} has failed: {}", record.name_of(failure->process),
+                               failure->fields.text("why")));
+  }
+  const auto done = std::ranges::count_if(all, [](const Attempt& each) {
+    return (each.item().empty() ? each.read : each.written) != nullptr;
+  });
+  judge.eventually("available", done == std::ssize(all), {},
+                   fmt::format("{} of {} operations are done", done, all.size()));
+}
+
+void check_copies(const RunContext& context, const Record& record, Judge& judge) {
+  std::map<ProcessId, List> held;
+  for (const RecordEvent* change : outputs_of(record, "holds")) {
+    held[change->process] = change->fields.list("values");
+  }
+  const ProcessId first{1};
+  for (std::uint32_t i = 2; i <= context.parameters["nodes"]; ++i) {
+    const ProcessId node{i};
+    const bool is_owner = i <= context.parameters["replicas"];
+    if (held[node] != (is_owner ? held[first] : List())) {
+      judge.open("converges", is_owner ? fmt::format("n1 has {}, {} has {}", words_of(held[first]),
+                                                     record.name_of(node), words_of(held[node]))
+                                       : fmt::format("{} still keeps {} for its owners",
+                                                     record.name_of(node), words_of(held[node])));
+      return;
+    }
+  }
+  judge.held("converges", {}, "every owner has " + words_of(held[first]));
+}
+
+}  // namespace
+
+std::vector<Property> cart_properties() {
+  return {{"fresh_reads", PropertyKind::safety,
+           "A read shows every item that was written before it was asked, and not replaced."},
+          {"no_lost_write", PropertyKind::safety,
+           "An item that was written stays on some node, unless a later write was to replace it."},
+          {"available", PropertyKind::liveness, "Every operation of a client is done."},
+          {"converges", PropertyKind::liveness,
+           "In the end all owners have the same, and nobody else has anything."}};
+}
+
+void check_cart(const RunContext& context, const Record& record, Judge& judge) {
+  const std::vector<Attempt> all = attempts_in(record);
+  check_reads(record, all, judge);
+  check_writes(record, all, judge);
+  check_answers(record, all, judge);
+  check_copies(context, record, judge);
+}
+
+}  // namespace ostraka::lab::quorums

@@ -1,0 +1,14 @@
+// Primary–backup: the product's own state machine (protocol/appointed) in the laboratory. Page:
+// docs/lab/primary_backup.md.
+//
+// Source: Lamport, Malkhi and Zhou, "Vertical Paxos and primary-backup replication", 2009; the
+// modes are called as those of Oracle Data Guard. Threads: none.
+#pragma once
+
+#include "lab/core/declaration.h"
+
+namespace ostraka::lab {
+
+[[nodiscard]] const Declaration& primary_backup();
+
+}  // namespace ostraka::lab
