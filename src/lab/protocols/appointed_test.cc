@@ -27,7 +27,7 @@ std::int64_t second_write_ms(const Story& story) {
 }
 
 TEST(PrimaryBackupLesson, ModesDifferInWhenAWriteWithoutTheBackupIsAnswered) {
-  constexpr std::int64_t kAsked = 420;
+  constexpr std::int64_t kAsked = 425;
   constexpr std::int64_t kBackupReturns = 1850;
   EXPECT_LT(second_write_ms(backups("performance")), kAsked + 50);
   EXPECT_GT(second_write_ms(backups("protection")), kBackupReturns);
@@ -55,7 +55,7 @@ TEST(PrimaryBackupLesson, OnlyTheLonePrimaryMayGoOn) {
 
 TEST(PrimaryBackupLesson, OfTwoRivalsTheFirstAtTheDirectoryWins) {
   const Story story = backups("split_brain");
-  EXPECT_THAT(story.links("ask", "primary=n1 backups=[]"), Contains("n1.directory"));
+  EXPECT_THAT(story.links("ask", "n1 alone"), Contains("n1.directory"));
   EXPECT_EQ(story.told("appoints").front(), "directory: records n2 with n1 in epoch 2");
   const Story turned = backups("split_brain", {}, {"delay n2.directory.ask.1 100ms"});
   EXPECT_EQ(turned.told("appoints").front(), "directory: records n1 alone in epoch 1");

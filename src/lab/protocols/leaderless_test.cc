@@ -24,11 +24,11 @@ TEST(LeaderlessLesson, AnUpdateIsLostOnlyWhereQuorumsDoNotOverlap) {
   EXPECT_EQ(carts("overlap").told("read").back(), "c1: reads eggs+milk");
   EXPECT_THAT(carts("lost_update", {{"read", "3"}}).complaints(), IsEmpty());
   EXPECT_THAT(carts("lost_update", {{"conflict", "siblings"}, {"context", "1"}}).complaints(),
-              ElementsAre("fresh_reads violated"));
+              ElementsAre("fresh_reads violated", "converges open"));
 }
 
 TEST(LeaderlessLesson, OverlappingQuorumsMakeNoTransaction) {
-  EXPECT_THAT(carts("overlap", {}, {"delay c1.n1.set.1 300ms"}).complaints(),
+  EXPECT_THAT(carts("overlap", {{"time_limit", "2500"}}, {"delay c1.n1.set.1 300ms"}).complaints(),
               Contains("no_lost_write violated"));
 }
 

@@ -28,13 +28,7 @@ void DirectoryProcess::step(const Event& event, Effects& effects) {
   if (const auto* received = std::get_if<Received>(&event.body)) {
     on_message(received->from, *received->message, effects);
   } else if (std::holds_alternative<Durable>(event.body) && writing_.has_value()) {
-    recorded_ = *std::exchange(writing_, std::nullopt);
-    options_.watch->invariants->observe_appointment(recorded_);
-    effects.output("appoints",
-                   {{"epoch", recorded_.epoch.value()}, {"named", engine::words_of(recorded_)}},
-                   fmt::format("records {} in epoch {}", engine::words_of(recorded_),
-                               recorded_.epoch.value()));
-    tell_all(engine::kNews, effects);
+    record(*std::exchange(writing_, std::nullopt), effects);
   } else {
     if (std::holds_alternative<TimerFired>(event.body)) {
       tell_all(engine::kReminder, effects);
@@ -61,6 +55,22 @@ void DirectoryProcess::on_message(ProcessId from, const Message& message, Effect
     }
   }
   effects.send(from, engine::message_of(engine::kNews, recorded_));
+}
+
+void DirectoryProcess::record(model::Appointment next, Effects& effects) {
+  const std::string named = engine::words_of(next);
+  // In the mode performance a new primary says how much of earlier epochs it has.
+  const bool names_the_same = next.epoch == recorded_.epoch && next.backups == recorded_.backups;
+  recorded_ = std::move(next);
+  options_.watch->invariants->observe_appointment(recorded_);
+  const std::uint64_t epoch = recorded_.epoch.value();
+  if (names_the_same) {
+    effects.note("ends", fmt::format("records where epoch {} begins in the log", epoch));
+  } else {
+    effects.output("appoints", {{"epoch", epoch}, {"named", named}},
+                   fmt::format("records {} in epoch {}", named, epoch));
+  }
+  tell_all(engine::kNews, effects);
 }
 
 void DirectoryProcess::tell_all(const char* kind, Effects& effects) const {

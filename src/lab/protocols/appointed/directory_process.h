@@ -28,6 +28,7 @@ class DirectoryProcess final : public Process {
 
  private:
   void on_message(ProcessId from, const Message& message, Effects& effects);
+  void record(model::Appointment next, Effects& effects);
   void tell_all(const char* kind, Effects& effects) const;
 
   ProcessId self_;

@@ -32,12 +32,9 @@ std::unique_ptr<protocol::Protocol> make_copy(const engine::Start& start) {
 
 // What the logs are compared by matters to a reader only where no entries come along.
 void explain_append(const protocol::Message& message, Fields& fields) {
-  Fields told{{"epoch", message.term.value()}};
-  if (fields.has("entries")) {
-    told.set("entries", fields["entries"]);
-  }
-  told.set("behind", message.index.value());
-  fields = std::move(told);
+  fields = fields.has("entries")
+               ? Fields{{"entries", fields["entries"]}}
+               : Fields{{"epoch", message.term.value()}, {"behind", message.index.value()}};
 }
 
 void explain_ack(const protocol::Message& message, Fields& fields) {

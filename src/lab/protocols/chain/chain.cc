@@ -16,19 +16,19 @@ Setup make_chain(const RunContext& context) {
   return appointed::make_shard(context, kSpec, {.kind = model::ReplicationKind::chain});
 }
 
-// y is at the head at 430 ms, at the middle at 445 ms and at the tail at 460 ms.
+// y is at the head at 435 ms, at the middle at 450 ms and at the tail at 465 ms.
 Scenario link_lost(std::string_view name, std::string_view title, std::string_view crash) {
   return {.name = name,
           .kind = ScenarioKind::famous_fix,
           .title = title,
-          .inputs = {write(220, "c1", "x"), write(420, "c1", "y"), write(1420, "c1", "z"),
-                     read(1720, "c1")},
+          .inputs = {write(225, "c1", "x"), write(425, "c1", "y"), write(1425, "c1", "z"),
+                     read(1725, "c1")},
           .interventions = {crash}};
 }
 
 // n2 misses y, and comes back.
 std::vector<Operation> rejoining() {
-  return {write(220, "c1", "x"), write(1120, "c1", "y"), write(1920, "c1", "z"), read(2220, "c1")};
+  return {write(225, "c1", "x"), write(1125, "c1", "y"), write(1925, "c1", "z"), read(2225, "c1")};
 }
 
 std::vector<Scenario> chain_scenarios() {
@@ -37,14 +37,14 @@ std::vector<Scenario> chain_scenarios() {
        .kind = ScenarioKind::normal,
        .title = "Writes go from the head to the tail, which answers them, and the reads",
        .set = {{"time_limit", "700"}},
-       .inputs = {write(220, "c1", "x"), write(320, "c1", "y"), read(520, "c1")}},
+       .inputs = {write(225, "c1", "x"), write(325, "c1", "y"), read(525, "c1")}},
       link_lost("lost_head",
                 "The head dies behind a write: the tail answers it, the middle is head",
-                "crash n1 at 440ms"),
+                "crash n1 at 445ms"),
       link_lost("lost_middle", "The middle dies with a write: the head sends it to the tail itself",
-                "crash n2 at 448ms"),
+                "crash n2 at 453ms"),
       link_lost("lost_tail", "The tail dies with a write: it is answered when the middle is tail",
-                "crash n3 at 463ms"),
+                "crash n3 at 468ms"),
       {.name = "new_tail",
        .kind = ScenarioKind::famous_fix,
        .title = "A link that was left out comes back, catches up and becomes the tail",
@@ -56,13 +56,13 @@ std::vector<Scenario> chain_scenarios() {
        .title = "Planted bug: the new tail is recorded before it has caught up",
        .set = {{"bug", "counts_at_once"}, {"time_limit", "2400"}},
        .inputs = rejoining(),
-       .interventions = {"crash n2 at 350ms", "restart n2 at 1350ms"},
+       .interventions = {"crash n2 at 350ms", "restart n2 at 1350ms", "delay n1.n2.append.4 150ms"},
        .expect = {{"invariants", Verdict::violated}}},
       {.name = "no_directory",
        .kind = ScenarioKind::famous_failure,
        .title = "Without the directory the chain serves as it stands, but cannot close",
        .set = {{"time_limit", "1500"}},
-       .inputs = {write(220, "c1", "x"), write(420, "c1", "y")},
+       .inputs = {write(225, "c1", "x"), write(425, "c1", "y")},
        .interventions = {"crash directory at 150ms", "crash n3 at 350ms"},
        .expect = {{"progress", Verdict::open}}}};
 }

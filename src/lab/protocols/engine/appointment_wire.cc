@@ -63,21 +63,8 @@ model::Appointment appointment_in(const Value& value, model::Appointment first) 
 }
 
 Message message_of(const char* kind, const model::Appointment& appointment) {
-  const Value primary = name_of_node(appointment.primary.value());
-  List named;
-  for (const model::NodeId backup : appointment.backups) {
-    named.emplace_back(name_of_node(backup.value()));
-  }
-  Fields fields{{"epoch", appointment.epoch.value()}};
-  if (is_chain(appointment)) {
-    named.insert(named.begin(), primary);
-    fields.set("chain", std::move(named));
-  } else {
-    fields.set("primary", primary);
-    fields.set("backups", std::move(named));
-  }
   return {.kind = kind,
-          .fields = std::move(fields),
+          .fields = {{"named", words_of(appointment)}},
           .hidden = {{kHiddenAppointment, value_of(appointment)}},
           .is_routine = std::string_view(kind) == kReminder};
 }

@@ -57,11 +57,12 @@ Scenario missed_write(Scenario scenario) {
   return scenario;
 }
 
-// A client reaches only two nodes that own nothing, which have noticed that by then.
+// c2 reaches only two nodes that own nothing. They are cut off from the start, when nodes greet
+// each other: so they have found the owners silent before the write, whomever they probe.
 Scenario owners_cut_off(Scenario scenario) {
-  scenario.set.insert(scenario.set.end(), {{"nodes", "5"}, {"time_limit", "2600"}});
-  scenario.inputs = {set(1220, "c2", 4, "milk"), get(1620, "c1", 1), get(2420, "c1", 1)};
-  scenario.interventions = {"partition n1,n2,n3,c1|n4,n5,c2 at 250ms until 1750ms"};
+  scenario.set.insert(scenario.set.end(), {{"nodes", "5"}, {"time_limit", "2800"}});
+  scenario.inputs = {set(1220, "c2", 4, "milk"), get(1620, "c1", 1), get(2620, "c1", 1)};
+  scenario.interventions = {"partition n1,n2,n3,c1|n4,n5,c2 at 0ms until 1990ms"};
   return scenario;
 }
 
@@ -70,6 +71,7 @@ std::vector<Scenario> quorum_scenarios() {
       {.name = "quorums",
        .kind = ScenarioKind::normal,
        .title = "Two of three copies answer each request, so one of them may die",
+       .set = {{"delay_min", "5"}, {"delay_max", "15"}},
        .inputs = {set(320, "c1", 1, "milk"), add(520, "c2", 2, "eggs"), get(920, "c1", 3)},
        .interventions = {"crash n3 at 450ms", "restart n3 at 750ms"}},
       missed_write(
