@@ -88,6 +88,12 @@ TEST(ChainLesson, ClosesAroundEachLink) {
   EXPECT_THAT(chain_of("no_directory", {"restart directory at 1200ms"}).complaints(), IsEmpty());
 }
 
+// With the numbers of its earlier life, y would be taken for x, and never be applied.
+TEST(ChainLesson, TakesWritesOfAClientThatHasRestarted) {
+  const Story story = chain_of("new_tail", {"crash c1 at 400ms", "restart c1 at 600ms"});
+  EXPECT_THAT(story.told("read"), ElementsAre("c1: reads [x, y, z]"));
+}
+
 TEST(ChainLesson, GrowsAtItsTail) {
   const Story story = chain_of("new_tail");
   EXPECT_EQ(story.told("appoints").back(), "directory: records n1 → n3 → n2 in epoch 1");

@@ -165,8 +165,8 @@ Setup make_shard(const RunContext& context, const engine::Spec& spec,
   const base::Duration patience = parameters.milliseconds("patience");
   for (std::uint32_t i = 1; i <= clients; ++i) {
     setup.processes.push_back(
-        {fmt::format("c{}", i), "client", [nodes, patience, first](const Birth&) {
-           return std::make_unique<engine::ClientProcess>(nodes, patience, *first);
+        {fmt::format("c{}", i), "client", [nodes, patience, first](const Birth& birth) {
+           return std::make_unique<engine::ClientProcess>(birth, nodes, patience, *first);
          }});
   }
   return setup;

@@ -9,8 +9,16 @@ namespace {
 
 // Who is appointed and does not serve yet is about to.
 constexpr base::Duration kPauseAfterRefusal = base::Duration::milliseconds(300);
+constexpr std::int64_t kRequestsPerMsMax = 10;
 
 }  // namespace
+
+// By its clock: a write to its disk might not have survived.
+std::int64_t numbers_spent(const Birth& birth) {
+  return birth.is_restart
+             ? ((birth.now - base::Instant()).as_milliseconds() + 1) * kRequestsPerMsMax
+             : 0;
+}
 
 void ClientProcess::step(const Event& event, Effects& effects) {
   if (const auto* input = std::get_if<Input>(&event.body)) {

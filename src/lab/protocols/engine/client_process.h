@@ -17,11 +17,17 @@
 
 namespace ostraka::lab::engine {
 
+// Above the numbers of all requests that earlier lives of a client have sent; 0 in its first.
+[[nodiscard]] std::int64_t numbers_spent(const Birth& birth);
+
 class ClientProcess final : public Process {
  public:
-  ClientProcess(std::uint32_t nodes, base::Duration patience,
+  ClientProcess(const Birth& birth, std::uint32_t nodes, base::Duration patience,
                 std::optional<model::Appointment> first = {})
-      : nodes_(nodes), patience_(patience), appointment_(std::move(first)) {}
+      : nodes_(nodes),
+        patience_(patience),
+        appointment_(std::move(first)),
+        number_(numbers_spent(birth) + 1) {}
   void step(const Event& event, Effects& effects) override;
 
  private:
@@ -37,7 +43,7 @@ class ClientProcess final : public Process {
   base::Duration patience_;
   std::optional<model::Appointment> appointment_;
   std::uint32_t node_ = 1;     // whom it asks
-  std::int64_t number_ = 1;    // of the first of `wanted_`
+  std::int64_t number_;        // of the first of `wanted_`
   std::deque<Wanted> wanted_;  // in order
 };
 

@@ -211,9 +211,10 @@ Setup make_cluster(const RunContext& context, const Spec& spec) {
   }
   const base::Duration patience = parameters.milliseconds("patience");
   for (std::int64_t i = 1; i <= parameters["clients"]; ++i) {
-    setup.processes.push_back({fmt::format("c{}", i), "client", [nodes, patience](const Birth&) {
-                                 return std::make_unique<ClientProcess>(nodes, patience);
-                               }});
+    setup.processes.push_back(
+        {fmt::format("c{}", i), "client", [nodes, patience](const Birth& birth) {
+           return std::make_unique<ClientProcess>(birth, nodes, patience);
+         }});
   }
   return setup;
 }

@@ -1,5 +1,6 @@
 #include "lab/protocols/leaderless/client.h"
 
+#include "lab/protocols/engine/client_process.h"
 #include "lab/protocols/leaderless/cart.h"
 
 #include <fmt/format.h>
@@ -11,8 +12,6 @@ namespace ostraka::lab::quorums {
 namespace {
 
 constexpr const char* kPatienceTimer = "patience";
-// A later life goes on with higher numbers: nodes take none twice.
-constexpr std::int64_t kRequestsPerMsMax = 10;
 // Longer than a node works on a request.
 constexpr base::Duration kClientPatience = base::Duration::milliseconds(1500);
 
@@ -58,7 +57,7 @@ CartClient::CartClient(const Birth& birth, const Parameters& parameters)
     : nodes_(parameters["nodes"]),
       uses_context_(parameters.is_set("context")),
       level_(static_cast<router::Copies>(parameters["level"])),
-      number_((birth.now - base::Instant()).as_milliseconds() * kRequestsPerMsMax) {}
+      number_(engine::numbers_spent(birth)) {}
 
 void CartClient::step(const Event& event, Effects& effects) {
   effects.at(coordinates);
