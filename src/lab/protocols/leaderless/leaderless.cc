@@ -57,12 +57,12 @@ Scenario missed_write(Scenario scenario) {
   return scenario;
 }
 
-// c2 reaches only two nodes that own nothing. They are cut off from the start, when nodes greet
+// c2 asks one of two nodes that own nothing. They are cut off from the start, when nodes greet
 // each other: so they have found the owners silent before the write, whomever they probe.
 Scenario owners_cut_off(Scenario scenario) {
   scenario.set.insert(scenario.set.end(), {{"nodes", "5"}, {"time_limit", "2800"}});
   scenario.inputs = {set(1220, "c2", 4, "milk"), get(1620, "c1", 1), get(2620, "c1", 1)};
-  scenario.interventions = {"partition n1,n2,n3,c1|n4,n5,c2 at 0ms until 1990ms"};
+  scenario.interventions = {"partition n1,n2,n3|n4,n5 at 0ms until 1990ms"};
   return scenario;
 }
 
@@ -98,7 +98,7 @@ std::vector<Scenario> conflict_scenarios() {
        .title = "Last writer wins, and the clock of n1 is ahead: the later write loses",
        .set = {{"read", "1"}, {"write", "1"}, {"conflict", "last-writer-wins"}, {"skew", "500"}},
        .inputs = {set(320, "c1", 1, "tea"), set(420, "c2", 3, "coffee"), of_all(get(820, "c2", 3))},
-       .interventions = {"partition n1,c1|n2,n3,c2 at 280ms until 480ms"},
+       .interventions = {"partition n1|n2,n3 at 280ms until 480ms"},
        .expect = {{"fresh_reads", Verdict::violated}, {"no_lost_write", Verdict::violated}}},
       {.name = "siblings",
        .kind = ScenarioKind::famous_fix,
@@ -106,7 +106,7 @@ std::vector<Scenario> conflict_scenarios() {
        .set = {{"read", "1"}, {"write", "1"}, {"context", "1"}},
        .inputs = {add(320, "c1", 1, "milk"), add(330, "c2", 3, "eggs"),
                   of_all(add(720, "c1", 1, "bread")), get(920, "c2", 3)},
-       .interventions = {"partition n1,c1|n2,n3,c2 at 280ms until 480ms"}},
+       .interventions = {"partition n1|n2,n3 at 280ms until 480ms"}},
       owners_cut_off(
           {.name = "sloppy_quorum",
            .kind = ScenarioKind::famous_failure,
