@@ -1,6 +1,8 @@
 // What clients and operators see of database 0 while it is cut and put back.
 #include "node/redis_world_test.h"
+#include "router/caller.h"
 
+#include <set>
 #include <string>
 
 namespace ostraka::node::testing {
@@ -141,6 +143,38 @@ TEST_F(Cutting, CommandsThatAreTooLateForTheOldPlaceGoToTheNewOne) {
     EXPECT_THAT(answers(third, 2), ElementsAre("OK", ""));
     ASSERT_TRUE(run_until([&] { return is_cut(late) == is_cut(*leader()); }));
   }
+}
+
+// As the steps of a transaction that tries again: no gateway holds those back.
+TEST_F(Cutting, WhatIsOnItsWayToTheShardsThatGoIsStillTurnedAway) {
+  move("range");
+  Machine& machine = *machines_[(*leader() + 1) % 3];
+  const model::KeyspaceId cut = machine.node->router()->database(0)->keyspace;
+  for (const char* from : {"n1", "n2", "n3"}) {
+    for (const char* to : {"n1", "n2", "n3"}) {
+      fabric_.slow(from, to, Duration::milliseconds(from[1] == to[1] ? 0 : 60));
+    }
+  }
+  ASSERT_THAT(order("whole"), HasSubstr(" 200 "));
+  router::Caller caller(*machine.executor, *machine.node->router());
+  std::set<base::ErrorCode> errors;
+  for (int i = 0; i < 2000 && !errors.contains(base::ErrorCode::not_found); ++i) {
+    for (const char* key : {"a", "z"}) {
+      codec::CommandBuilder write;
+      write.add({.code = codec::OpCode::increment, .keyspace = cut, .number = 1, .key = key});
+      caller.ask(std::move(write), machine.executor->now() + Duration::seconds(5),
+                 [&errors](const base::Result<std::string>& results) {
+                   if (!results.has_value()) {
+                     errors.insert(results.error().code);
+                   }
+                 });
+    }
+    scheduler_.run_until(scheduler_.now() + Duration::milliseconds(20));
+  }
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(3));
+  EXPECT_THAT(errors, ::testing::UnorderedElementsAre(base::ErrorCode::database_moves,
+                                                      base::ErrorCode::not_found));
+  EXPECT_EQ(pieces(0).size(), 4U) << "only those of database 17";
 }
 
 TEST_F(Cutting, ANodeThatWasAwayServesFromTheNewPlace) {

@@ -2,6 +2,7 @@
 
 #include "base/planted_bug.h"
 #include "node/internal/shard_recovery.h"
+#include "router/router.h"
 
 #include <fmt/format.h>
 
@@ -32,6 +33,8 @@ constexpr base::Duration kAwakePause = base::Duration::milliseconds(10);
 constexpr base::Duration kAwakeLimit = base::Duration::milliseconds(400);
 // An older directory is read again before more are begun.
 constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
+// As long as routers wait for a shard that is gone from their map.
+constexpr base::Duration kClosedStay = base::Duration::seconds(1);
 
 std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
   auto founders = std::make_shared<model::Configuration>();
@@ -97,6 +100,7 @@ bool CopyKeeper::open(model::ShardId shard,
 }
 
 void CopyKeeper::follow(model::Directory read) {
+  note_closed(read);
   directory_ = std::move(read);
   const model::Directory& directory = directory_;
   begun_ = 0;
@@ -132,7 +136,8 @@ void CopyKeeper::follow(model::Directory read) {
     const bool is_known = shard != model::kHomeShard &&
                           model::without_kind(shard) < directory.next_shard &&
                           !planted(base::PlantedBug::node_old_copies_stay);
-    if (is_known && !given.contains(shard) && is_needed(shard, directory)) {
+    if (is_known && !given.contains(shard) &&
+        (closed_.contains(shard) || is_needed(shard, directory))) {
       waits_ = true;
     } else if (is_known && !given.contains(shard) && may_be_given_again(shard) &&
                (!std::ranges::binary_search(silenced, shard) ||
@@ -149,6 +154,25 @@ void CopyKeeper::follow(model::Directory read) {
   }
   parts_.store.set_deaf(going_);
   listen(base::Instant::never());  // whatever is open now may take part
+}
+
+// The shards of a database that is whole again turn everything away. Deleted at once, they would
+// leave what they have taken into their logs without that answer, and its outcome unknown.
+void CopyKeeper::note_closed(const model::Directory& next) {
+  const base::Instant now = parts_.executor.now();
+  std::erase_if(closed_, [now](const auto& each) { return each.second <= now; });
+  for (const model::KeyspaceRecord& keyspace : directory_.keyspaces) {
+    if (keyspace.database >= router::kWholeDatabases ||
+        std::ranges::find(next.keyspaces, keyspace.id, &model::KeyspaceRecord::id) !=
+            next.keyspaces.end()) {
+      continue;
+    }
+    for (const model::ShardRecord& record : directory_.shards) {
+      if (record.bounds.keyspace == keyspace.id) {
+        closed_[record.id] = now + kClosedStay;
+      }
+    }
+  }
 }
 
 // That may have happened since the directory was read, and the copy may have acknowledged entries.

@@ -53,6 +53,8 @@ class CopyKeeper {
   // A copy here that lags will need the keys of one that the directory does not know any more.
   [[nodiscard]] bool is_needed(model::ShardId merged, const model::Directory& directory) const;
   [[nodiscard]] bool may_be_given_again(model::ShardId shard) const;
+  // Before `next` takes the place of the directory that is followed.
+  void note_closed(const model::Directory& next);
   // What the copies here hold, also those that the directory does not know any more.
   [[nodiscard]] std::vector<model::ShardBounds> held_here() const;
   [[nodiscard]] bool is_held(const model::ShardRecord& wanted,
@@ -85,6 +87,7 @@ class CopyKeeper {
   std::map<model::ShardId, Campaign> campaigns_;
   std::unique_ptr<port::Timer> campaigns_timer_;
   std::vector<model::ShardId> going_;  // silent: deleted if the next directory says so, too
+  std::map<model::ShardId, base::Instant> closed_;  // of a database that has left them; stay until
   bool waits_ = false;
   base::Instant deaf_until_ = base::Instant::never();
 };
