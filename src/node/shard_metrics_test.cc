@@ -82,5 +82,27 @@ TEST_F(ShardMetricsTest, EveryNodeTellsOfShardsWithTooFewCopiesOrWithoutLeader) 
   expect_troubles(0, 2, 2);
 }
 
+TEST_F(ShardMetricsTest, WritesThatATakeoverHasLostAreCountedWhereTheyAreKept) {
+  start_cluster();
+  create(R"("name":"fast","database":21,"partition":"range","replication":"primary-backup",)"
+         R"("mode":"performance")");
+  ASSERT_TRUE(run_until([this] { return add(0, 21, "k", 0).has_value(); }));
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
+  const model::Appointment named =
+      *machines_[0]->node->router()->map().directory().shards.back().appointment;
+  const std::size_t primary = named.primary.value() - 1;
+  const std::size_t backup = named.backups.front().value() - 1;
+  machines_[backup]->crash();
+  machines_[3 - primary - backup]->crash();  // nothing is recorded meanwhile
+  ASSERT_EQ(add(primary, 21, "k", 1), 1);
+  machines_[primary]->crash();
+  start(backup, member());
+  start(3 - primary - backup, member());
+  ASSERT_TRUE(run_until([&] { return led(backup) == 1; }));
+  start(primary, member());
+  ASSERT_TRUE(run_until([&] { return machines_[primary]->ready; }));
+  EXPECT_TRUE(run_until([&] { return metrics(primary)["ostraka_lost_writes_total"] == 1; }));
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing

@@ -13,5 +13,7 @@ ostraka_module(
   HEADERS appointed.h invariants.h probe.h state.h types.h
   DEPS base model protocol/core
   EXTERNAL fmt::fmt
-  TESTS modes_test.cc random_test.cc testing/rules.h
-  TEST_DEPS protocol/testing)
+  TESTS hostile_test.cc modes_test.cc random_test.cc testing/hostile.h testing/rules.h
+  FUZZ hostile_peer_fuzz.cc
+  TEST_DEPS protocol/testing
+  TEST_DATA testdata)

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <ostream>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -50,17 +51,24 @@ INSTANTIATE_TEST_SUITE_P(Appointed, Schedules,
                                            Kind{"chain", kChain}),
                          [](const auto& tested) { return std::string(tested.param.name); });
 
-// Under the rules that go on with fewer nodes, as its cases want.
 TEST(AppointedConformance, HoldsWhereItsPromisesApply) {
-  for (const model::Replication& rules : {availability(300), kChain}) {
-    const EngineProbe engine = probe(rules);
+  struct Conforming {
+    Kind kind;
+    std::set<std::string_view> unpromised = {};
+  };
+  for (const Conforming& tested :
+       {Conforming{{"availability", availability(300)}}, Conforming{{"chain", kChain}},
+        // That begins with one voter, who commits nothing here.
+        Conforming{{"protection_of_one", protection(1)}, {"elects"}},
+        // A primary commits alone, and keeps its log for a backup that has just gone.
+        Conforming{{"performance", kPerformance}, {"deposed_leader", "catches_up_by_snapshot"}}}) {
+    const EngineProbe engine = probe(tested.kind.rules);
     for (const testing::ConformanceCase& each : testing::conformance_cases()) {
-      // A primary that is cut off stays one until it hears better, and answers nothing.
-      if (each.name == "deposed_leader" || each.name == "random_schedules") {
-        continue;
+      if (each.name == "random_schedules" || tested.unpromised.contains(each.name)) {
+        continue;  // schedules have their test above
       }
       for (const std::string& failure : each.run(engine).failures) {
-        ADD_FAILURE() << each.name << (rules == kChain ? ", chain: " : ": ") << failure;
+        ADD_FAILURE() << each.name << ", " << tested.kind.name << ": " << failure;
       }
     }
   }

@@ -1,6 +1,7 @@
 #include "protocol/testing/conformance.h"
 
 #include "base/result.h"
+#include "model/appointment.h"
 #include "protocol/testing/cluster.h"
 #include "protocol/testing/random_run.h"
 
@@ -237,8 +238,11 @@ Verdict deposed_leader(const EngineProbe& engine) {
   stage.until([&] { return stage.cluster.leader() != old; }, "a leader of the majority");
   stage.commit(4);
   stage.expect(stage.status(old).commit == before, "a leader alone commits");
-  stage.until([&] { return stage.status(old).role != Role::leader; },
-              "an isolated leader gives up");
+  // One that is appointed stays what it is until it hears better.
+  if (!model::is_appointed(engine.rules)) {
+    stage.until([&] { return stage.status(old).role != Role::leader; },
+                "an isolated leader gives up");
+  }
   stage.cluster.heal();
   stage.commit(1);
   stage.agree();

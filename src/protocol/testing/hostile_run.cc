@@ -39,7 +39,9 @@ class Run {
   std::uint32_t voters() { return 1 + in_.u8() % 4U; }
 
   void act(unsigned dice) {
-    if (dice < 96) {
+    if (dice < 16 && victim_.appointment() != nullptr) {
+      dice < 12 ? victim_.grant_wish() : appoint_others();
+    } else if (dice < 96) {
       victim_.receive(invented());
     } else if (dice < 160) {
       answer();
@@ -76,6 +78,33 @@ class Run {
     } else {
       victim_.restart(in_.u8());
     }
+  }
+
+  // What another node has had recorded: also an epoch that this one was told of.
+  void appoint_others() {
+    model::Appointment next = *victim_.appointment();
+    const std::vector<model::Member>& voters = next.members.voters;
+    const model::NodeId primary = voters[in_.u8() % voters.size()].id;
+    const unsigned dice = in_.u8();
+    const model::Term said = victim_.protocol().status().term;
+    if (primary != next.primary || primary == Victim::kSelf) {
+      next.epoch = std::max(next.epoch.next(), dice % 2 == 0 ? said : said.next());
+    }
+    ++next.serial;
+    next.primary = primary;
+    next.is_handed_over = dice % 3 == 0;
+    next.backups.clear();
+    for (const model::Member& voter : voters) {
+      if (voter.id != primary && in_.u8() >= 64) {
+        next.backups.insert(dice < 128 ? next.backups.begin() : next.backups.end(), voter.id);
+      }
+    }
+    if (primary != Victim::kSelf && model::has_mode(next.rules, model::BackupMode::performance)) {
+      const model::LogIndex end = index(victim_.applied());
+      next.ends_of = next.epoch;
+      next.ends = {{term(victim_.protocol().term_at(end)), end}};
+    }
+    victim_.appoint(std::move(next));
   }
 
   RequestId request() { return RequestId{++requests_}; }

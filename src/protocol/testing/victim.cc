@@ -45,6 +45,20 @@ Victim::Victim(const EngineProbe& engine, std::uint32_t voters) : engine_(engine
   disk_.base.configuration =
       std::make_shared<const model::Configuration>(make_configuration(ids, {}));
   boot();
+  if (model::is_appointed(engine.rules)) {
+    appoint(model::first_appointment(engine.rules, disk_.base.configuration->voters));
+  }
+}
+
+void Victim::appoint(model::Appointment next) {
+  appointment_ = std::make_shared<const model::Appointment>(std::move(next));
+  step(AppointmentKnown{appointment_});
+}
+
+// Else the one that is recorded is told again: after a restart it knows none.
+void Victim::grant_wish() {
+  const bool follows = wish_ != nullptr && wish_->serial == appointment_->serial + 1;
+  appoint(follows ? *wish_ : *appointment_);
 }
 
 void Victim::boot() {
@@ -96,6 +110,13 @@ void Victim::step(const EventBody& body) {
   }
   for (const DelayedMessage& delayed : out_.send_after_durable) {
     note_sent(delayed.message);
+  }
+  if (const auto& wish = out_.appointment; wish != nullptr) {
+    const auto named = std::ranges::count_if(
+        wish->members.voters, [&wish](const model::Member& each) { return wish->names(each.id); });
+    OSTRAKA_ASSERT(static_cast<std::size_t>(named) == wish->backups.size() + 1,
+                   "the directory can be read afterwards: voters are named, each once");
+    wish_ = wish;
   }
   take_snapshots();
   if (out_.role_change && out_.role_change->role == Role::leader) {

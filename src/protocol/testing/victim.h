@@ -6,6 +6,7 @@
 // is applied never fall. It aborts where the driver would. Threads: none.
 #pragma once
 
+#include "model/appointment.h"
 #include "protocol/core/engine_probe.h"
 #include "protocol/core/protocol.h"
 
@@ -42,11 +43,17 @@ class Victim {
   void compact(std::uint64_t keep);
   // The first `survive` of the writes under way have reached the disk.
   void restart(std::size_t survive);
+  // Of an engine whose leaders are appointed: the directory records it, and tells.
+  void appoint(model::Appointment next);
+  // The same with what it has asked for last, if that still follows what is recorded.
+  void grant_wish();
 
   [[nodiscard]] const EngineProbe& engine() const { return engine_; }
   [[nodiscard]] const Protocol& protocol() const { return *protocol_; }
   [[nodiscard]] base::Instant now() const { return now_; }
   [[nodiscard]] model::LogIndex applied() const { return applied_; }
+  // Null of other engines.
+  [[nodiscard]] const model::Appointment* appointment() const { return appointment_.get(); }
   // What it sent last, newest at the end; a few.
   [[nodiscard]] const std::deque<Message>& sent() const { return sent_; }
 
@@ -94,6 +101,8 @@ class Victim {
   bool proposing_ = false;
   bool snapshot_offered_ = false;
   std::optional<SnapshotMeta> installing_;
+  std::shared_ptr<const model::Appointment> appointment_;  // as it is recorded
+  std::shared_ptr<const model::Appointment> wish_;
   model::Term term_;
   model::LogIndex applied_;
   Counters counters_;
