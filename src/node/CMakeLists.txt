@@ -154,6 +154,7 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc
+    appointed_recovery_test.cc
     appointed_test.cc
     bundles_test.cc
     channels_test.cc

@@ -30,12 +30,11 @@ class AppointedKeyspace : public KeyspacesTest {
   }
 };
 
-TEST_F(AppointedKeyspace, IsNeitherSplitNorMergedNorRecoveredByForce) {
+TEST_F(AppointedKeyspace, IsNeitherSplitNorMerged) {
   create_audit(R"("partition":"range","split_at":["m"])");
   for (const auto& [request, body, reason] :
        {std::tuple{"shard/split", R"({"shard":1000000002,"at":"c"})", "with consensus are split"},
         {"shard/merge", R"({"shard":1000000002})", "with consensus are merged"},
-        {"shard/recover", R"({"shards":[1000000002]})", "are recovered by force"},
         {"keyspace/alter", R"({"name":"audit","split_ops":9})", "keeps the shards"},
         {"keyspace/create", R"({"name":"b","database":22,"replication":"chain","split_bytes":9})",
          "keeps the shards"},
@@ -119,10 +118,16 @@ TEST_F(AppointedKeyspace, ReportsWhatWasLostAlsoWhenTheCopyWasReplacedMeanwhile)
   })) << shown(third);
 
   start(primary, member());
+  port::FileSystem& files = *machines_[primary]->files;
+  const std::string path = "lost/shard-1000000002-epoch-2-from-" + from + ".jsonl";
+  ASSERT_TRUE(files.make_directory("lost").has_value());
+  ASSERT_TRUE(files.make_directory(path).has_value());
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(5));
+  ASSERT_NE(copy(primary), nullptr) << "it stays as long as its writes cannot be put aside";
+  ASSERT_TRUE(files.remove_tree(path).has_value());
   ASSERT_TRUE(run_until([&] { return shown(third).contains(" from entry " + from); }))
       << shown(third);
-  const auto file = port::read_whole_file(
-      *machines_[primary]->files, "lost/shard-1000000002-epoch-2-from-" + from + ".jsonl", 1000);
+  const auto file = port::read_whole_file(files, path, 1000);
   ASSERT_TRUE(file.has_value());
   EXPECT_TRUE(file->contains(R"("key":"counter","number":100)")) << *file;
   EXPECT_TRUE(run_until([&] { return copy(primary) == nullptr; }));

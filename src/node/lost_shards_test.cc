@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <utility>
 #include <vector>
 
@@ -35,6 +36,20 @@ void expect_goes_on_from(const FoundCopy& ahead, const FoundCopy& behind) {
 
 TEST(LostShards, AHigherTermCountsMoreThanALongerLog) {
   expect_goes_on_from(copy_left_on(2, 4, 10, 8), copy_left_on(1, 3, 20, 9));
+}
+
+TEST(LostShards, OneThatIsAppointedIsLostWithItsLastNamedCopyWhateverTheMajority) {
+  model::ShardRecord shard;
+  shard.appointment = {std::make_shared<const model::Appointment>(
+      model::Appointment{.primary = model::NodeId(1), .backups = {model::NodeId(2)}})};
+  EXPECT_FALSE(find_loss(shard, {copy_left_on(2, 3, 9, 9)}).has_value());
+  FoundCopy waiting = copy_left_on(3, 3, 9, 9);
+  waiting.is_led = true;
+  const LostShard lost =
+      find_loss(shard, {copy_left_on(1, 0, 0, 0), waiting, copy_left_on(4, 2, 5, 5)})
+          .value_or(LostShard());
+  EXPECT_EQ(lost.copies.size(), 2U) << "an empty copy is none";
+  EXPECT_THAT(lost.missing, ::testing::ElementsAre(model::NodeId(1), model::NodeId(2)));
 }
 
 TEST(LostShards, InOneTermTheLongerLogCountsAndThenWhatIsApplied) {

@@ -3,7 +3,9 @@ writes: primary, backup, head, middle and tail are killed, and no answered write
 
 import sys
 
+from backups import ask
 from harness import Cluster, RedisError, wait_until
+from program import tool
 from shards_test import REFUSED, Writer, ostraka, shards
 
 # Keyspace: its database, and how many nodes are named when it is whole.
@@ -82,6 +84,22 @@ def check_no_service_without_backup(cluster):
     check_written(backup, writer)
 
 
+def check_recovery(cluster):
+    """The primary goes on alone and is lost: the backup goes on when it is told to, with less."""
+    primary, backup = map(cluster.node, wait_until_named(cluster.nodes[0], "audit"))
+    with Writer([primary], 22) as kept:
+        kept.wait_for_progress(10)
+    backup.kill()
+    ask(primary, 22, ("SET", "alone", 1))
+    primary.kill()
+    backup.start()
+    wait_until(lambda: f"goes on from the copy on {backup.name}" in
+               tool(backup, "shard", "recover", "--dry-run").stdout, 60, "it can be recovered")
+    ostraka(backup, "shard", "recover", str(shards(backup, "audit")[0]["id"]), "--yes", "--force")
+    assert ask(backup, 22, ("EXISTS", "alone")) == [0]
+    check_written(backup, kept)
+
+
 def main():
     with Cluster(3) as cluster:
         cluster.start_all()
@@ -101,6 +119,7 @@ def main():
             kill_while_writing(cluster, "feed", place)
         kill_while_writing(cluster, "fast", 1)
         check_no_service_without_backup(cluster)
+        check_recovery(cluster)
     return 0
 
 

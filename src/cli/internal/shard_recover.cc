@@ -43,7 +43,7 @@ std::string missing_text(const Json& shard) {
 
 // False: nothing is left of it.
 bool print_lost(const Json& shard) {
-  fmt::print("shard {} ({} {}): no majority without {}\n", cell(shard, "id"),
+  fmt::print("shard {} ({} {}): no service without {}\n", cell(shard, "id"),
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
   const Json copies = shard.value("copies", Json::array());
   if (copies.empty()) {
@@ -65,15 +65,16 @@ bool print_lost(const Json& shard) {
 void ShardRecover::declare(CLI::App& shard) {
   app_ = shard.add_subcommand("recover",
                               "Go on without copies that are gone for good, when most of them are");
-  app_->add_option("shards,--shard", shards_, "Their numbers (all that have lost their majority)");
+  app_->add_option("shards,--shard", shards_,
+                   "Their numbers (all that cannot go on by themselves)");
   app_->add_flag("--yes", sure_, "Do not ask");
   app_->add_flag("--dry-run", dry_run_, "Only say what may be lost");
   app_->add_flag("--force", force_, "Though a missing node was there a moment ago");
   endpoint_.declare(*app_);
   app_->footer(
-      "For when several nodes died at once and will not come back: each shard goes on from the "
-      "most\n"
-      "advanced copy that is left, and gets new ones. If the old ones come back they are deleted.\n"
+      "For when several nodes died at once, or a primary that was alone, and will not come back:\n"
+      "each shard goes on from the most advanced copy that is left, and gets new ones. If the old\n"
+      "ones come back they are deleted.\n"
       "Start the missing nodes instead when their disks are whole: nothing is lost then.\n"
       "Exit codes: 0 done, 1 refused or nothing was done, 3 no server or leader, 4 unknown.\n"
       "Examples:\n  ostraka shard recover --dry-run\n  ostraka shard recover 7 12");
@@ -95,7 +96,7 @@ int ShardRecover::run() {
     return kExitOk;
   }
   if (lost.empty()) {
-    fmt::print("every shard has a majority of its copies\n");
+    fmt::print("every shard has a majority of its copies, or its primary or a backup\n");
     return kExitOk;
   }
   std::size_t possible = 0;

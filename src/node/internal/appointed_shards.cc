@@ -134,8 +134,10 @@ void add_troubles(const model::ShardRecord& shard, const placement::Picture& pic
   });
   const bool protects = model::has_mode(now.rules, model::BackupMode::protection);
   if (silent == named) {
-    troubles.push_back(fmt::format("no service until {} is back: no other copy has every write",
-                                   fmt::join(names_of_nodes(named, name_of), " or ")));
+    troubles.push_back(
+        fmt::format("no service until {} is back: no other copy has every write "
+                    "('ostraka shard recover' goes on without them)",
+                    fmt::join(names_of_nodes(named, name_of), " or ")));
   } else if (protects && (!silent.empty() || is_short_of_backups(shard))) {
     troubles.push_back("no service until a backup is back, or another copy has caught up");
   } else if (is_short_of_backups(shard)) {

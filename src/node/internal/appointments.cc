@@ -1,5 +1,7 @@
 #include "node/internal/appointments.h"
 
+#include "node/internal/shard_recovery.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -94,7 +96,7 @@ void Appointments::record(const ReadDirectory& now) {
   DirectoryChange change;
   for (const model::ShardRecord& shard : now.directory.shards) {
     const auto wish = wishes.find(shard.id);
-    if (wish != wishes.end() && shard.appointment &&
+    if (wish != wishes.end() && shard.appointment && !is_recovered(now.directory, shard.id) &&
         wish->second.appointment->serial == shard.appointment->serial + 1 &&
         parts_.executor.now() - wish->second.at <= kWishAge) {
       model::ShardRecord next = shard;

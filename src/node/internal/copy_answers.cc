@@ -1,5 +1,6 @@
 #include "node/internal/copy_answers.h"
 
+#include "model/appointment.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 
@@ -80,7 +81,9 @@ void CopyAnswers::succeed_here(std::uint64_t shard, std::uint64_t successor, OnR
     on_reply(std::string("{}"));
     return;
   }
-  if (replica != nullptr && !replica->leader().is_none()) {
+  // A backup that does not count follows its last primary for ever.
+  if (replica != nullptr && !replica->leader().is_none() &&
+      !model::is_appointed(model::ShardId(shard))) {
     // Others came back. They give their copies up as soon as they read the directory.
     on_reply(base::fail(base::ErrorCode::busy, "the old group has a leader"));
     return;

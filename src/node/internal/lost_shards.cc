@@ -25,6 +25,20 @@ auto progress_of(const FoundCopy& copy) {
   return std::tuple(copy.state.last_term, copy.state.last, copy.state.applied);
 }
 
+// Only who is named takes over, and only with something. Whom the others follow says nothing: they
+// wait for a primary for ever.
+std::optional<LostShard> loss_of_named(LostShard lost) {
+  std::erase_if(lost.copies, [](const FoundCopy& copy) { return copy.state.last.is_none(); });
+  const model::Appointment& appointment = *lost.shard.appointment;
+  if (std::ranges::any_of(lost.copies,
+                          [&](const FoundCopy& copy) { return appointment.names(copy.node); })) {
+    return std::nullopt;
+  }
+  lost.missing = appointment.backups;
+  lost.missing.insert(lost.missing.begin(), appointment.primary);
+  return lost;
+}
+
 }  // namespace
 
 std::vector<std::pair<model::ShardId, FoundCopy>> read_copies(model::NodeId node,
@@ -57,6 +71,9 @@ std::vector<std::pair<model::ShardId, FoundCopy>> read_copies(model::NodeId node
 std::optional<LostShard> find_loss(const model::ShardRecord& shard, std::vector<FoundCopy> copies) {
   LostShard lost{.shard = shard, .copies = std::move(copies), .missing = {}};
   std::ranges::sort(lost.copies, std::ranges::greater{}, progress_of);
+  if (shard.appointment) {
+    return loss_of_named(std::move(lost));
+  }
   const auto is_found = [&lost](model::NodeId node) {
     return std::ranges::find(lost.copies, node, &FoundCopy::node) != lost.copies.end();
   };

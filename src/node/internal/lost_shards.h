@@ -38,7 +38,7 @@ struct LostShard {
 [[nodiscard]] std::vector<std::pair<model::ShardId, FoundCopy>> read_copies(
     model::NodeId node, const std::string& text);
 
-// Nothing when it has a leader or can elect one by itself.
+// Nothing when it has a leader or can get one by itself.
 [[nodiscard]] std::optional<LostShard> find_loss(const model::ShardRecord& shard,
                                                  std::vector<FoundCopy> copies);
 

@@ -1,8 +1,8 @@
 #include "node/internal/shard_recovery.h"
 
+#include "model/appointment.h"
 #include "model/cluster_version.h"
 #include "node/internal/admin.h"
-#include "node/internal/appointed_shards.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 #include "node/internal/lost_shards.h"
@@ -25,6 +25,24 @@ constexpr base::Duration kMoment = base::Duration::seconds(30);
 constexpr base::Duration kAskAgain = base::Duration::seconds(15);
 // In one request: the answers of nodes have a bound.
 constexpr std::size_t kShardsMax = 1'000;
+
+model::ShardRecord successor_of(const model::ShardRecord& old,
+                                const model::RecoveryRecord& record) {
+  model::ShardRecord successor;
+  successor.id = record.successor;
+  successor.bounds = old.bounds;
+  successor.bounds.epoch = old.bounds.epoch.next();
+  successor.holders = {record.survivor};
+  if (old.appointment) {
+    const model::Member alone{.id = record.survivor.node,
+                              .incarnation = record.survivor.incarnation,
+                              .name = {},
+                              .peer_address = {}};
+    successor.appointment = {std::make_shared<const model::Appointment>(
+        model::first_appointment(old.appointment->rules, {alone}))};
+  }
+  return successor;
+}
 
 }  // namespace
 
@@ -68,10 +86,6 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
       on_reply(base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id)));
       return;
     }
-    if (model::is_appointed(at->id)) {
-      on_reply(not_for_appointed(at->id, "recovered by force"));
-      return;
-    }
     if (!at->leader.is_none()) {
       on_reply(base::fail(base::ErrorCode::invalid_argument,
                           fmt::format("shard {} has a leader and needs no recovery", id)));
@@ -82,9 +96,8 @@ void ShardRecovery::handle(const std::string& body, ReadDirectory now,
     const auto at = std::ranges::find(picture.shards, shard.id, &ShardPicture::id);
     const bool is_meant =
         named.empty() || std::ranges::find(named, shard.id.value()) != named.end();
-    if (is_meant && !shard.appointment && search->shards.size() < kShardsMax &&
-        !is_recovered(now.directory, shard.id) && at != picture.shards.end() &&
-        at->leader.is_none()) {
+    if (is_meant && search->shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
+        at != picture.shards.end() && at->leader.is_none()) {
       search->shards.push_back(shard);
     }
   }
@@ -140,11 +153,11 @@ void ShardRecovery::finish(Search& search) {
     if (lost.has_value()) {
       all.push_back(*std::move(lost));
     } else if (search.named) {
-      search.on_reply(
-          base::fail(base::ErrorCode::invalid_argument,
-                     fmt::format("a majority of the copies of shard {} is there: it gets a "
-                                 "leader by itself",
-                                 shard.id.value())));
+      search.on_reply(base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("{} of shard {} is there: it gets a leader by itself",
+                      shard.appointment ? "a copy with every write" : "a majority of the copies",
+                      shard.id.value())));
       return;
     }
   }
@@ -186,11 +199,13 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
     if (member == members.end()) {
       continue;
     }
+    model::ShardId& next = search.now.directory.next_shard;
+    const std::uint64_t kind = each.shard.appointment ? model::kAppointedFirst.value() : 0;
     const model::RecoveryRecord record{
         .id = {each.shard.id},
-        .successor = search.now.directory.next_shard,
+        .successor = model::ShardId(kind + next.value()),
         .survivor = {.node = node, .incarnation = member->incarnation}};
-    search.now.directory.next_shard = model::ShardId(record.successor.value() + 1);
+    next = model::ShardId(next.value() + 1);
     model::ShardRecord given_up = each.shard;
     given_up.founders.clear();
     given_up.holders = {record.survivor};
@@ -215,6 +230,9 @@ void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) 
 bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& change) {
   const base::Instant now = parts_.executor.now();
   std::erase_if(asked_, [now](const auto& each) { return each.second <= now; });
+  if (directory.recoveries.empty()) {
+    born_.clear();
+  }
   for (const model::RecoveryRecord& record : directory.recoveries) {
     const auto old = std::ranges::find(directory.shards, record.id.shard, &model::ShardRecord::id);
     if (old == directory.shards.end()) {
@@ -222,13 +240,9 @@ bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& ch
       continue;
     }
     const auto heard = parts_.reports.heard().find(record.successor);
-    if (heard != parts_.reports.heard().end() && now - heard->second.at <= kReportAge) {
-      model::ShardRecord successor;
-      successor.id = record.successor;
-      successor.bounds = old->bounds;
-      successor.bounds.epoch = old->bounds.epoch.next();
-      successor.holders = {record.survivor};
-      change.put(successor);
+    if (born_.contains(record.successor) ||
+        (heard != parts_.reports.heard().end() && now - heard->second.at <= kReportAge)) {
+      change.put(successor_of(*old, record));
       change.remove(old->id);
       change.remove(record.id);
       continue;
@@ -242,6 +256,8 @@ bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& ch
                  successor = record.successor](const base::Result<std::string>& answered) {
       if (!alive.expired() && !answered.has_value()) {
         asked_[successor] = parts_.executor.now() + base::Duration::seconds(1);
+      } else if (!alive.expired() && model::is_appointed(successor)) {
+        born_.insert(successor);
       }
     };
     if (record.survivor.node == parts_.self) {

@@ -3,8 +3,9 @@
 //
 // It goes on as another shard, so that the old copies are strangers when they come back. First the
 // directory says so: whoever else holds the old shard deletes it. Then the survivor is told, again
-// and again until it leads the new one; then that takes the old one's place. Whoever controls the
-// cluster goes on where the one before it stopped. Threads: one reactor.
+// and again until it leads the new one; then that takes the old one's place. One that is appointed
+// leads only by its record, so that is written when the survivor has the new one on its disk.
+// Whoever controls the cluster goes on where the one before it stopped. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
@@ -23,6 +24,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -56,7 +58,10 @@ class ShardRecovery {
 
   void begin(Admin& admin) { admin_ = &admin; }
   void stop() { alive_.reset(); }
-  void forget() { asked_.clear(); }
+  void forget() {
+    asked_.clear();
+    born_.clear();
+  }
 
   // {"shards":[ID,…], "recover":BOOL, "force":BOOL}: those that can be recovered, of all that have
   // no leader or of those that are named, and with `recover` they are. `force`: though a missing
@@ -79,6 +84,7 @@ class ShardRecovery {
   Parts parts_;
   Admin* admin_ = nullptr;
   std::map<model::ShardId, base::Instant> asked_;  // survivors, and until when
+  std::set<model::ShardId> born_;                  // successors that are appointed, and durable
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -97,6 +97,12 @@ TEST_F(Modes, ProtectionReplacesALostCopyWhileNothingIsCommitted) {
   EXPECT_TRUE(writes(2));
 }
 
+TEST_F(Modes, ProtectionGivesUpNoVoterThatItNeeds) {
+  start(protection(), 2);
+  const std::uint64_t change = cluster_->change(1, testing::make_configuration({1}, {2}), false);
+  EXPECT_EQ(cluster_->answer(change)->failed, base::ErrorCode::invalid_argument);
+}
+
 TEST_F(Modes, ProtectionTakesNoFurtherVoterThatCannotCountYet) {
   start(protection(), 2, 1);
   cluster_->change(1, testing::make_configuration({1, 2}, {3}), false);

@@ -67,10 +67,14 @@ void Appointed::on(const ChangeMembership& event) {
     return;
   }
   const model::Configuration* target = event.target.get();
+  // One that was recovered by force has too few from the start, and has to grow step by step.
+  const auto leaves_too_few = [this](std::size_t voters) {
+    return has_mode(model::BackupMode::protection) && voters < known_->members.voters.size() &&
+           voters <= model::backups_wanted(known_->rules, voters);
+  };
   if (target == nullptr || !is_proper(*target) || !is_voter(*target, self_) ||
       !keeps_identities(known_->members.voters, target->voters) ||
-      (has_mode(model::BackupMode::protection) &&
-       target->voters.size() <= model::backups_wanted(known_->rules, target->voters.size()))) {
+      leaves_too_few(target->voters.size())) {
     fail(event.id, base::ErrorCode::invalid_argument);
   } else if (leading_.change || transfer_.is_under_way()) {
     fail(event.id, base::ErrorCode::membership_pending);
