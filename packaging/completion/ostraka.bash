@@ -50,7 +50,7 @@ _ostraka() {
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --tls --values' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --password --password-file --readonly --snapshot --tls' ;;
     'backup') words='--help create list restore verify' ;;
-    'backup create') words='--any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --tls' ;;
+    'backup create') words='--any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --skip-absent --tls' ;;
     'backup list') words='--help --json' ;;
     'backup verify') words='--help --point' ;;
     'backup restore') words='--at --cacert --cert --db --endpoint --help --http --key --keyspace --password --password-file --point --spool --tls' ;;

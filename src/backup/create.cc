@@ -3,6 +3,7 @@
 #include "backup/folder.h"
 #include "backup/internal/kind_writer.h"
 #include "backup/internal/names.h"
+#include "codec/gathered.h"
 
 #include <fmt/format.h>
 
@@ -23,9 +24,14 @@ bool is_moment_lost(const base::Error& error) {
   return error.code == base::ErrorCode::past_is_gone || error.code == base::ErrorCode::not_found;
 }
 
+// The others lie behind them.
+std::span<const Part> with_moments(std::span<const Part> parts) {
+  return {parts.begin(), std::ranges::find_if(parts, is_leaderless, &Part::keyspace)};
+}
+
 std::vector<Hold> holds_of(std::span<const Part> parts) {
   std::vector<Hold> holds;
-  for (const Part& part : parts) {
+  for (const Part& part : with_moments(parts)) {
     holds.push_back({part.keyspace.id, part.since});
   }
   return holds;
@@ -110,13 +116,10 @@ class Creation {
     parts.front().keyspace.id = kHome;
     parts.front().keyspace.history_ms = home_history_ms;
     OSTRAKA_ASSIGN(auto keyspaces, source_.keyspaces(moment));
+    std::ranges::sort(keyspaces, {}, [](const model::KeyspaceRecord& each) {
+      return std::pair(is_leaderless(each), each.id);
+    });
     for (model::KeyspaceRecord& keyspace : keyspaces) {
-      if (is_left_out(keyspace) && moment != 0) {
-        watcher_.tell(
-            fmt::format("warning: keyspace {} (database {}) is leaderless, and NOT in "
-                        "this backup",
-                        keyspace.name, keyspace.database));
-      }
       if (has_the_keys(keyspace)) {
         parts.push_back({.keyspace = std::move(keyspace)});
       }
@@ -133,22 +136,22 @@ class Creation {
     OSTRAKA_ASSIGN(const std::vector<Part> listed, parts_at(0, history_ms));
     std::vector<Hold> holds;
     holds.reserve(listed.size());
-    for (const Part& part : listed) {
+    for (const Part& part : with_moments(listed)) {
       // Without a policy there may be a past as well, of other readers; nobody has asked for it.
       holds.push_back({part.keyspace.id, part.keyspace.history_ms == 0 ? 0 : from});
     }
     OSTRAKA_ASSIGN(const auto fixed, source_.fix(holds));
     point_.moment = fixed.front().moment;
     OSTRAKA_ASSIGN(point_.parts, parts_at(point_.moment, history_ms));
-    if (!std::ranges::equal(point_.parts, holds, [](const Part& part, const Hold& hold) {
-          return part.keyspace.id == hold.keyspace;
+    if (!std::ranges::equal(point_.parts, listed, [](const Part& then, const Part& before) {
+          return then.keyspace.id == before.keyspace.id;
         })) {
       return base::fail(base::ErrorCode::not_found, "a keyspace was made or dropped just then");
     }
-    for (std::size_t i = 0; i < holds.size(); ++i) {
-      Part& part = point_.parts[i];
-      part.since = holds[i].from == 0 ? point_.moment
-                                      : std::min(std::max(fixed[i].since, from), point_.moment);
+    for (std::size_t i = 0; i < point_.parts.size(); ++i) {
+      const bool has_past = i < holds.size() && holds[i].from != 0;
+      point_.parts[i].since =
+          has_past ? std::min(std::max(fixed[i].since, from), point_.moment) : point_.moment;
     }
     OSTRAKA_TRY(renew());
     OSTRAKA_TRY(files_.make_directory(point_path(point_.number)));
@@ -159,8 +162,11 @@ class Creation {
 
   // Of the parts that are left.
   base::Status renew() {
-    const auto left = std::span(point_.parts).subspan(point_.unfinished->part);
+    const auto left = with_moments(std::span(point_.parts).subspan(point_.unfinished->part));
     renewed_ms_ = watcher_.now_ms();
+    if (left.empty()) {
+      return {};
+    }
     OSTRAKA_ASSIGN(const auto kept, source_.renew(point_.moment, holds_of(left)));
     for (std::size_t i = 0; i < left.size(); ++i) {
       if (kept[i].since > left[i].since) {
@@ -238,9 +244,13 @@ class Creation {
         OSTRAKA_TRY(save());
       }
       OSTRAKA_TRY(keep_lease());
-      OSTRAKA_ASSIGN(const std::string answer,
-                     source_.rows(point_.parts[place.part], point_.moment, place));
-      OSTRAKA_TRY(store(answer, kinds));
+      Part& part = point_.parts[place.part];
+      const bool is_gathered = is_leaderless(part.keyspace);
+      OSTRAKA_ASSIGN(const std::string answer, is_gathered
+                                                   ? source_.gather(part, place)
+                                                   : source_.rows(part, point_.moment, place));
+      OSTRAKA_TRY(
+          store(is_gathered ? note_absent(answer, part) : codec::read_past_rows(answer), kinds));
       unsaved_bytes_ += answer.size();
       watcher_.on_rows(point_, answer.size());
     } while (!place.cursor.empty());
@@ -250,8 +260,21 @@ class Creation {
     return {};
   }
 
-  base::Status store(base::ByteView answer, std::deque<KindWriter>& kinds) {
-    const std::optional<codec::PastRows> rows = codec::read_past_rows(answer);
+  // Gives the rows of the answer.
+  static std::optional<codec::PastRows> note_absent(base::ByteView answer, Part& part) {
+    const std::optional<codec::GatheredRows> gathered = codec::read_gathered_rows(answer);
+    if (!gathered.has_value()) {
+      return std::nullopt;
+    }
+    for (const std::string& name : gathered->absent) {
+      if (!std::ranges::binary_search(part.absent, name)) {
+        part.absent.insert(std::ranges::lower_bound(part.absent, name), name);
+      }
+    }
+    return gathered->rows;
+  }
+
+  base::Status store(const std::optional<codec::PastRows>& rows, std::deque<KindWriter>& kinds) {
     base::Reader in(rows.has_value() ? rows->rows : base::ByteView());
     while (in.remaining() > 0) {
       const base::ByteView key = in.bytes();

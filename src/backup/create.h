@@ -45,6 +45,8 @@ class Source {
   // The next ones of the part, as codec::read_past_rows() takes them.
   [[nodiscard]] virtual base::Result<std::string> rows(const Part& part, codec::Moment moment,
                                                        const Place& place) = 0;
+  // The same of a leaderless one, as codec::read_gathered_rows() takes them.
+  [[nodiscard]] virtual base::Result<std::string> gather(const Part& part, const Place& place) = 0;
 };
 
 // Whoever waits for the backup.

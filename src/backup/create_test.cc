@@ -4,6 +4,7 @@
 #include "backup/folder.h"
 #include "backup/part_engine.h"
 #include "base/prng.h"
+#include "codec/gathered.h"
 #include "codec/result_value.h"
 #include "sim_ports/sim_disk.h"
 
@@ -13,6 +14,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ostraka::backup {
@@ -56,6 +58,10 @@ class MapCluster final : public Source, public Watcher {
   base::Result<std::vector<codec::FixedMoment>> renew(codec::Moment /*moment*/,
                                                       std::span<const Hold> holds) override {
     ++renewals;
+    EXPECT_FALSE(holds.empty());
+    for (const Hold& hold : holds) {
+      held.insert(hold.keyspace);
+    }
     return std::vector(holds.size(), codec::FixedMoment{.since = since});
   }
   void let_go(codec::Moment of, std::span<const Hold> /*holds*/) override { given_back = of; }
@@ -82,6 +88,14 @@ class MapCluster final : public Source, public Watcher {
                            out);
     return answer;
   }
+  base::Result<std::string> gather(const Part& part, const Place& place) override {
+    OSTRAKA_ASSIGN(const std::string told, rows(part, moment, place));
+    std::string answer;
+    codec::ResultWriter out(answer);
+    codec::write_gathered_rows(
+        {.absent = absent, .rows = codec::read_past_rows(told).value_or(codec::PastRows())}, out);
+    return answer;
+  }
 
   std::int64_t now_ms() override { return clock_ms; }
   void tell(const std::string& line) override { lines.push_back(line); }
@@ -103,6 +117,8 @@ class MapCluster final : public Source, public Watcher {
   int breaks_at = 0;
   base::ErrorCode break_code = base::ErrorCode::connection_refused;
   int renewals = 0;
+  std::set<model::KeyspaceId> held;
+  std::vector<std::string> absent;
   codec::Moment given_back = 0;
   std::int64_t clock_ms = 0;
   std::int64_t pace_ms = 0;
@@ -188,6 +204,26 @@ class Points : public ::testing::Test {
   MapCluster cluster_;
   CreateOptions options_{.file_bytes = 1500};
 };
+
+TEST_F(Points, LeaderlessKeyspacesComeLastWithoutALeaseAndNameWhoWasEverAbsent) {
+  const model::KeyspaceId later(kOrders.value() + 1);
+  cluster_.now.keyspaces.front().replication = {
+      .kind = model::ReplicationKind::leaderless, .read_quorum = 1, .write_quorum = 1};
+  cluster_.now.keyspaces.push_back(keyspace_named("later", later, 18));
+  cluster_.of(later).clear();
+  for (int i = 0; i < 400; ++i) {
+    cluster_.of(kOrders)[fmt::format("d{:03}", i)] = std::string(20, 'v');
+  }
+  cluster_.absent = {"n3"};
+  cluster_.breaks_at = 18;
+  ASSERT_FALSE(make().has_value());
+  cluster_.absent = {"n2"};
+  ASSERT_TRUE(make().has_value());
+  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("going on with point 1")));
+  EXPECT_THAT(cluster_.held, ElementsAre(kHome, later));
+  EXPECT_THAT(folder().points.at(1).parts.back().absent, ElementsAre("n2", "n3"));
+  expect_point(1);
+}
 
 TEST_F(Points, EachOfAChainHasTheRowsOfItsMoment) {
   options_.file_bytes = 200'000;  // several files of several blocks

@@ -1,10 +1,11 @@
-// Arbitrary bytes as a manifest, as a block and as its rows. Checksums are made
+// Arbitrary bytes as a manifest, as a block, as its rows and as gathered ones. Checksums are made
 // right first, or nothing behind them would be reached.
 #include "backup/internal/block.h"
 #include "backup/manifest.h"
 #include "backup/plan.h"
 #include "base/assert.h"
 #include "base/hash.h"
+#include "codec/gathered.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -26,5 +27,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       OSTRAKA_ASSERT(!block->rows.empty() && !block->rows.front().key.empty(), "rows have keys");
     }
   }
+  if (const auto key = codec::decode_gathered_key(bytes); key.has_value()) {
+    OSTRAKA_ASSERT(codec::decode_gathered_key(codec::encode(*key)) == key, "as it was");
+  }
+  static_cast<void>(codec::read_gathered_rows(bytes));
   return 0;
 }

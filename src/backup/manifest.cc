@@ -5,6 +5,7 @@
 #include "codec/time_text.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -20,6 +21,12 @@ void write_part(const Part& part, base::Writer& out) {
   out.bytes(is_home ? std::string() : codec::encode(part.keyspace));
   if (is_home) {
     out.varint(part.keyspace.history_ms);
+  }
+  if (is_leaderless(part.keyspace)) {
+    out.varint(part.absent.size());
+    for (const std::string& name : part.absent) {
+      out.bytes(name);
+    }
   }
   out.i64(part.since);
   out.varint(part.rows);
@@ -44,6 +51,10 @@ base::Result<Part> read_part(base::Reader& in) {
     if (!model::is_partitioned(part.keyspace.id)) {
       in.mark_bad();
     }
+  }
+  for (std::uint64_t left = is_leaderless(part.keyspace) ? in.varint() : 0; left > 0 && in.ok();
+       --left) {
+    part.absent.emplace_back(in.bytes());
   }
   part.since = in.i64();
   part.rows = in.varint();
@@ -119,6 +130,11 @@ std::string name_of(const model::KeyspaceRecord& keyspace) {
   return keyspace.id == kHome
              ? "databases 0 to 15"
              : fmt::format("keyspace '{}' (database {})", keyspace.name, keyspace.database);
+}
+
+std::string warning_about(const Part& part) {
+  return fmt::format("{} was read without {}: writes that no other member had are missing",
+                     name_of(part.keyspace), fmt::join(part.absent, ", "));
 }
 
 std::string encode(const Manifest& manifest) {

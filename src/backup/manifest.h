@@ -28,14 +28,14 @@ inline constexpr std::size_t kRowKinds =
   return kind == codec::RowKind::record || kind == codec::RowKind::element;
 }
 
-// It has no moment at which it could be read, and is in no backup.
-[[nodiscard]] inline bool is_left_out(const model::KeyspaceRecord& keyspace) {
+// It has no moments: its rows are gathered from all members as they are, behind those of shards.
+[[nodiscard]] inline bool is_leaderless(const model::KeyspaceRecord& keyspace) {
   return keyspace.replication.kind == model::ReplicationKind::leaderless;
 }
 
-// Whether clients use this keyspace, and not its database in the home shard, and a backup has it.
+// Whether clients use this keyspace, and not its database in the home shard.
 [[nodiscard]] inline bool has_the_keys(const model::KeyspaceRecord& keyspace) {
-  return !is_left_out(keyspace) && keyspace.phase != model::CutPhase::filling &&
+  return keyspace.phase != model::CutPhase::filling &&
          keyspace.phase != model::CutPhase::taking_over;
 }
 
@@ -49,12 +49,14 @@ struct RowsFile {
   friend bool operator==(const RowsFile&, const RowsFile&) = default;
 };
 
-// A keyspace in shards, or the home shard.
+// A keyspace, or the home shard.
 struct Part {
   model::KeyspaceRecord keyspace = {};  // of the home shard: `id` and `history_ms`
   codec::Moment since = 0;              // from here to the moment of the point it can be restored
   std::uint64_t rows = 0;               // that the cluster gave
   std::vector<RowsFile> files = {};     // those of one kind in the order of their keys
+  // Of a leaderless one: members without which some of it was read; sorted.
+  std::vector<std::string> absent = {};
   friend bool operator==(const Part&, const Part&) = default;
 };
 
@@ -89,6 +91,8 @@ struct Manifest {
 [[nodiscard]] std::string text_of_moment(codec::Moment moment);
 // "databases 0 to 15", or "keyspace 'orders' (database 17)".
 [[nodiscard]] std::string name_of(const model::KeyspaceRecord& keyspace);
+// "keyspace 'carts' (database 23) was read without n3: …". Requires somebody who was absent.
+[[nodiscard]] std::string warning_about(const Part& part);
 
 [[nodiscard]] std::string encode(const Manifest& manifest);
 // Errors: corruption, format_unknown.

@@ -74,13 +74,18 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const Wish& wish) {
 }
 
 // Empty: it can be had.
-std::string lack_of(const Restored& restored, const Manifest& point, codec::Moment moment) {
+std::string lack_of(const Restored& restored, const Manifest& point, const Wish& wish) {
   const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kHome);
   if (part == nullptr) {
     return fmt::format("\n  {}: it was gone at the next point, so only earlier ones have it",
                        name_of(*restored.keyspace));
   }
-  if (part->since <= moment) {
+  // Not even the time of the point: it has later writes as well.
+  if (is_leaderless(part->keyspace) && wish.at_ms.has_value()) {
+    return fmt::format("\n  {}: it is leaderless, and as of no time; it comes back without --at",
+                       name_of(part->keyspace));
+  }
+  if (part->since <= moment_of(point, wish)) {
     return {};
   }
   const std::string window =
@@ -148,7 +153,7 @@ base::Result<std::vector<Restored>> plan_restore(const Manifest& point,
   std::vector<Restored> plan;
   std::set<std::string> lacks;
   for (auto& [database, restored] : chosen) {
-    lacks.insert(lack_of(restored, point, moment));
+    lacks.insert(lack_of(restored, point, wish));
     plan.push_back(std::move(restored));
   }
   lacks.erase("");

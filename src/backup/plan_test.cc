@@ -76,6 +76,14 @@ TEST_F(Plans, WhatHasNoHistoryThenIsNamedUnlessItIsLeftOut) {
   EXPECT_THAT(refusal({.databases = {16}}), HasSubstr("no database 16"));
 }
 
+TEST_F(Plans, ALeaderlessKeyspaceIsAsOfNoTimeNotEvenThatOfItsPoint) {
+  add("carts", 23, kNoonMs).replication.kind = model::ReplicationKind::leaderless;
+  point_.parts.back().keyspace = directory_.keyspaces.back();
+  EXPECT_EQ(plan_restore(point_, directory_, {})->back().database, 23U);
+  EXPECT_THAT(refusal({.at_ms = kNoonMs}), HasSubstr("'carts' (database 23): it is leaderless"));
+  EXPECT_TRUE(plan_restore(point_, directory_, {.at_ms = kNoonMs, .databases = {0}}).has_value());
+}
+
 TEST_F(Plans, ADatabaseThatMovesIsTakenFromWhereClientsUsedIt) {
   using model::CutPhase;
   for (std::uint32_t database = 0;

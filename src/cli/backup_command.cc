@@ -149,9 +149,12 @@ class BackupCommand final : public Command {
         ->check(CLI::Range(0, 86'400));
     create_->add_flag("--any-clocks", takes_any_clocks_,
                       "Also when a shard's clock is far ahead; history then has a gap that long");
+    create_->add_flag("--skip-absent", skips_absent_,
+                      "Read leaderless keyspaces without members that are away, and their writes");
     create_->footer(
         "The first point has everything, later ones what has changed. After a break the same\n"
-        "command goes on where it was, through any node.\n"
+        "command goes on where it was, through any node. Leaderless keyspaces have no one moment:\n"
+        "they are read from all members, with every write that was acknowledged before.\n"
         "Exit codes: 0 done, 1 failed or refused, 2 wrong flags, 3 no server answered.\n"
         "Example: ostraka backup create /backups/shop --endpoint 10.0.0.1:6379");
   }
@@ -161,7 +164,7 @@ class BackupCommand final : public Command {
                          "HTTP address of any node; needed to make keyspaces and set history");
     restore_->add_option("--at", at_,
                          "As of this time, where history was kept: 2026-03-01T14:30:00Z, or "
-                         "milliseconds since 1970");
+                         "milliseconds since 1970. Not of leaderless keyspaces");
     restore_->add_option("--keyspace", restoring_.wish.keyspaces, "Only these keyspaces")
         ->delimiter(',')
         ->allow_extra_args(false);
@@ -213,7 +216,8 @@ class BackupCommand final : public Command {
   [[nodiscard]] BackupClient::Options client_options() const {
     return {.patience = std::chrono::seconds(patience_seconds_),
             .lease_ms = std::int64_t{lease_seconds_} * 1000,
-            .takes_any_clocks = takes_any_clocks_};
+            .takes_any_clocks = takes_any_clocks_,
+            .skips_absent = skips_absent_};
   }
 
   int create() {
@@ -238,10 +242,22 @@ class BackupCommand final : public Command {
     const auto point = backup::create(**files, client, watcher, creating_);
     progress_.end();
     if (point.has_value()) {
+      for (const backup::Part& part : point->parts) {
+        warn_of_absent(part);
+      }
       fmt::print("{}\n", describe_point(*point));
       return kExitOk;
     }
-    const base::Error& error = point.error();
+    return refuse_creation(point.error());
+  }
+
+  [[nodiscard]] int refuse_creation(const base::Error& error) const {
+    if (error.code == base::ErrorCode::no_quorum) {
+      complain(error.context +
+               ". The same command goes on with this backup when they are back or removed" +
+               (skips_absent_ ? "" : "; with --skip-absent at once, without what only they have"));
+      return kExitFailed;
+    }
     if (error.code == base::ErrorCode::connection_refused) {
       complain(error.context + "; the same command goes on with this backup, through any node");
       return kExitUnreachable;
@@ -269,6 +285,7 @@ class BackupCommand final : public Command {
   int lease_seconds_ = 600;
   int patience_seconds_ = 60;
   bool takes_any_clocks_ = false;
+  bool skips_absent_ = false;
   bool as_json_ = false;
   CLI::App* create_ = nullptr;
   CLI::App* list_ = nullptr;

@@ -8,6 +8,7 @@ ostraka_module(
     directory_changes.cc
     entry.cc
     gate.cc
+    gathered.cc
     http.cc
     log_record.cc
     operation.cc
@@ -32,6 +33,7 @@ ostraka_module(
     entry.h
     field_expiry.h
     gate.h
+    gathered.h
     http.h
     log_record.h
     op_code.h

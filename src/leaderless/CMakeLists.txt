@@ -2,11 +2,13 @@ ostraka_module(
   NAME leaderless
   LAYER 4a
   SOURCES
+    gathered_page.cc
     internal/anti_entropy.cc
     internal/beats.cc
     internal/client_session.cc
     internal/context.cc
     internal/coordinator.cc
+    internal/gatherer.cc
     internal/hand_off.cc
     internal/journal.cc
     internal/key_walk.cc
@@ -26,6 +28,7 @@ ostraka_module(
     service.cc
   HEADERS
     environment.h
+    gathered_page.h
     key_commands.h
     layout.h
     liveness.h
@@ -41,6 +44,7 @@ ostraka_module(
     internal/client_session.h
     internal/context.h
     internal/coordinator.h
+    internal/gatherer.h
     internal/hand_off.h
     internal/journal.h
     internal/key_walk.h
@@ -54,6 +58,7 @@ ostraka_module(
   DEPS base model port codec protocol/core protocol/ring peer router
   EXTERNAL fmt::fmt
   TESTS
+    gathered_page_test.cc
     key_commands_test.cc
     owners_test.cc
     quorum_test.cc

@@ -299,6 +299,18 @@ bool carry_out(const codec::Operation& operation, const Writing& writing, Record
                                           : change_lifetime(operation, writing, record, results);
 }
 
+std::vector<std::string> shown_values(const Record& record) {
+  if (record.versions.empty()) {
+    return {shown_value(record)};
+  }
+  std::vector<std::string> values;
+  values.reserve(record.versions.size());
+  for (const Version& version : record.versions) {
+    values.push_back(with_count(record, version.value));
+  }
+  return values;
+}
+
 bool bury(Record& record) {
   const bool changes = record.has_content() || record.lifetime.deadline_ms != 0;
   record.clear();

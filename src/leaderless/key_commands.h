@@ -11,6 +11,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
+#include <vector>
 
 namespace ostraka::leaderless {
 
@@ -35,6 +37,9 @@ struct Writing {
 // Writes one result. True: the record has changed. Requires is_of_one_key().
 bool carry_out(const codec::Operation& operation, const Writing& writing, Record& record,
                codec::ResultWriter& results);
+
+// As OSTRAKA.GET gives them, but the oldest first. Requires Record::has_content().
+[[nodiscard]] std::vector<std::string> shown_values(const Record& record);
 
 // Makes it a tombstone without a deadline, which would end a later counter that has not seen it.
 // False: it was one.

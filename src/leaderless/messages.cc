@@ -18,7 +18,7 @@ void append_message(std::string& frame, const Message& message) {
 bool take_message(base::Reader& frame, Message& message) {
   const std::uint8_t kind = frame.u8();
   if (kind < static_cast<std::uint8_t>(Kind::done) ||
-      kind > static_cast<std::uint8_t>(Kind::records)) {
+      kind > static_cast<std::uint8_t>(Kind::gather)) {
     return false;
   }
   message.kind = static_cast<Kind>(kind);

@@ -34,6 +34,9 @@ enum class Kind : std::uint8_t {
   // key = position to begin at, body = leaves, each with the hashes that the asker has
   // -> body = pairs of the other records, number = leaves that are done, key = where to go on
   records = 15,
+  // key = position to begin at, number = 0 strays, 1 what is owned, body = members and the end
+  // -> body = pairs of position and record, key = where they have stopped short of the end
+  gather = 16,
 };
 
 inline constexpr std::uint64_t kBeatHears = 1;  // the sender hears the receiver

@@ -5,6 +5,7 @@
 #include "leaderless/internal/client_session.h"
 #include "leaderless/internal/context.h"
 #include "leaderless/internal/coordinator.h"
+#include "leaderless/internal/gatherer.h"
 #include "leaderless/internal/hand_off.h"
 #include "leaderless/internal/reaper.h"
 #include "leaderless/internal/responder.h"
@@ -38,7 +39,8 @@ class Service::Impl {
   void stop();
 
   Context context;
-  Coordinator coordinator{context};
+  Gatherer gatherer{context};
+  Coordinator coordinator{context, gatherer};
   // The directory's word, until the shelf can take it and ever after.
   std::map<model::KeyspaceId, Definition> listed;
 
@@ -180,6 +182,9 @@ void Service::Impl::on_answer(model::NodeId from, const Message& answer) {
     case Asker::reaper:
       reaper_.on_answer(from, answer);
       return;
+    case Asker::gatherer:
+      gatherer.on_answer(from, answer);
+      return;
   }
 }
 
@@ -239,6 +244,7 @@ void Service::Impl::look() {
   anti_entropy_.look();
   hand_off_.look();
   reaper_.look();
+  gatherer.look();
   is_looking_ = !listed.empty() || !context.keyspaces.empty() || !context.shelf.is_at_rest();
   if (is_looking_) {
     timer_->arm(context.now() + kServiceLook);
@@ -251,6 +257,7 @@ void Service::Impl::stop() {
   anti_entropy_.stop();
   hand_off_.stop();
   coordinator.stop();
+  gatherer.stop();
   context.outbox.flush();
 }
 

@@ -62,6 +62,7 @@ ostraka_process_test(ioredis)
 ostraka_process_test(recover)
 ostraka_process_test(backup)
 ostraka_process_test(backup_faults)
+ostraka_process_test(leaderless_backup)
 ostraka_process_test(expiry)
 
 # Moves the clocks of servers that it is preloaded into.

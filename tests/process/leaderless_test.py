@@ -5,10 +5,9 @@ converges by itself. A node that goes on alone keeps what it had."""
 import contextlib
 import re
 import sys
-import tempfile
 import threading
 
-from backup_test import create, end, wait_for_backups
+from backups import wait_for_backups
 from harness import Cluster, RedisError, wait_until
 from recover_test import recover
 from shards_test import ostraka
@@ -124,14 +123,13 @@ def check_survivor(cluster):
 
 
 def main():
-    with Cluster(3) as cluster, tempfile.TemporaryDirectory() as folder:
+    with Cluster(3) as cluster:
         cluster.start_all()
         first = cluster.nodes[0]
         wait_for_backups(cluster)
         ostraka(first, "keyspace", "create", "carts", "--db", str(DATABASE), "--replication",
                 "leaderless", "--replicas", "3", "--read", "2", "--write", "2")
         assert ostraka(first, "keyspace", "show", "carts").count(" owner ") == 3
-        end(create(f"{folder}/backup", first), 0, "carts (database 23) is leaderless, and NOT in")
         check_losses(cluster)
         check_two_sides(cluster)
         check_survivor(cluster)

@@ -151,4 +151,27 @@ base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Mo
   return std::move(reply.text);
 }
 
+base::Result<std::string> BackupClient::gather(const backup::Part& part,
+                                               const backup::Place& place) {
+  std::vector<std::string> words{kBackupCommand, "GATHER", std::to_string(part.keyspace.id.value()),
+                                 place.position, place.cursor};
+  if (options_.skips_absent) {
+    words.emplace_back("SKIP");
+  }
+  base::Result<Reply> reply = call(words);
+  if (reply.has_value()) {
+    return std::move(reply->text);
+  }
+  // The node has served all the time, and said who did not.
+  const std::string lead = fmt::format("NOQUORUM {}: ", text_of(base::ErrorCode::no_quorum));
+  const std::string& problem = reply.error().context;
+  if (const std::size_t at = problem.find(lead); at != std::string::npos) {
+    return base::fail(
+        base::ErrorCode::no_quorum,
+        fmt::format("{} is leaderless, and any member may have its last writes; {}",
+                    backup::name_of(part.keyspace), problem.substr(at + lead.size())));
+  }
+  return std::unexpected(reply.error());
+}
+
 }  // namespace ostraka::cli

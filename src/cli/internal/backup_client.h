@@ -23,6 +23,7 @@ class BackupClient final : public backup::Source {
     std::chrono::seconds patience{60};
     std::int64_t lease_ms = 0;
     bool takes_any_clocks = false;  // a moment is fixed however far it is ahead of a shard
+    bool skips_absent = false;      // leaderless keyspaces are read from the members that answer
   };
   BackupClient(RedisServer server, Options options, Progress& progress);
 
@@ -46,6 +47,9 @@ class BackupClient final : public backup::Source {
   void let_go(codec::Moment moment, std::span<const backup::Hold> holds) override;
   [[nodiscard]] base::Result<std::string> rows(const backup::Part& part, codec::Moment moment,
                                                const backup::Place& place) override;
+  // Errors: also no_quorum, with who is missing.
+  [[nodiscard]] base::Result<std::string> gather(const backup::Part& part,
+                                                 const backup::Place& place) override;
 
  private:
   [[nodiscard]] base::Result<Reply> call_once(const std::vector<std::string>& words,

@@ -20,6 +20,10 @@ nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup:
     parts.push_back({{"keyspace", is_home ? Json() : Json(part.keyspace.name)},
                      {"database", is_home ? Json() : Json(part.keyspace.database)},
                      {"since_ms", part.since / codec::kMomentsPerMs}});
+    if (backup::is_leaderless(part.keyspace)) {
+      parts.back()["since_ms"] = nullptr;
+      parts.back()["absent"] = part.absent;
+    }
   }
   const auto chain = folder.chain(point.number);
   return {{"point", point.number},
@@ -38,6 +42,10 @@ void print_point(const backup::Folder& folder, const backup::Manifest& point) {
     return;
   }
   for (const backup::Part& part : point.parts) {
+    if (!part.absent.empty()) {
+      fmt::print("  {}\n", backup::warning_about(part));
+      continue;
+    }
     fmt::print("  {}{}\n", backup::name_of(part.keyspace),
                part.since == point.moment
                    ? ""
@@ -78,6 +86,12 @@ std::string describe_point(const backup::Manifest& point) {
       "point {} of {}: {}, {}", point.number, backup::text_of_moment(point.moment),
       point.base == 0 ? "full" : fmt::format("the changes since point {}", point.base),
       backup_size_text(point.bytes()));
+}
+
+void warn_of_absent(const backup::Part& part) {
+  if (!part.absent.empty()) {
+    complain("warning: " + backup::warning_about(part));
+  }
 }
 
 int list_backups(const backup::Folder& folder, bool as_json) {

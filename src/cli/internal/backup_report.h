@@ -17,6 +17,8 @@ namespace ostraka::cli {
 [[nodiscard]] std::string backup_size_text(std::uint64_t bytes);
 // "point 3 of 2026-03-01T14:30:05.250Z: the changes since point 2, 1.3 MB".
 [[nodiscard]] std::string describe_point(const backup::Manifest& point);
+// Says nothing when no member was absent.
+void warn_of_absent(const backup::Part& part);
 
 [[nodiscard]] int list_backups(const backup::Folder& folder, bool as_json);
 // With progress; for each of the points a line for each file that is not whole.

@@ -248,6 +248,28 @@ base::Status KeyLoader::add(const rdb::Piece& piece) {
                                       : base::Status();
 }
 
+// SET replaces what an earlier attempt has left, if it has read every copy.
+base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
+                            const codec::GatheredKey& gathered) {
+  Request request{.database = database,
+                  .key = std::string(key),
+                  .bytes = {},
+                  .commands = gathered.values.size(),
+                  .wants_all_copies = true};
+  const std::string deadline = std::to_string(gathered.deadline_ms);
+  for (const std::string& value : gathered.values) {
+    std::vector<std::string_view> words{"SET", key, value};
+    if (!request.bytes.empty()) {
+      words = {"OSTRAKA.PUT", key, value, ""};
+    }
+    if (gathered.deadline_ms != 0) {
+      words.insert(words.end(), {"PXAT", deadline});
+    }
+    append_request(request.bytes, words);
+  }
+  return push(std::move(request));
+}
+
 base::Status KeyLoader::push(const rdb::Piece& piece,
                              std::initializer_list<std::string_view> words) {
   Request request{.database = piece.database,
@@ -299,7 +321,7 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
     client_ = std::move(*connected);
     database_ = 0;
   }
-  OSTRAKA_ASSIGN(const bool is_selected, select(waiting_[first].database));
+  OSTRAKA_ASSIGN(const bool is_selected, select(waiting_[first]));
   if (!is_selected) {
     return 0;
   }
@@ -317,24 +339,36 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
   std::size_t settled = 0;
   bool goes_on = true;
   for (const Request& request : sent) {
-    const auto reply = client_->receive();
-    if (!reply.has_value()) {
-      lose(reply.error());
-      break;
+    for (std::size_t i = 0; i < request.commands; ++i) {
+      const auto reply = client_->receive();
+      if (!reply.has_value()) {
+        lose(reply.error());
+        return settled;
+      }
+      // Behind one that has to come again the others do, too: pieces of one value have an order.
+      goes_on = goes_on && judge(request, *reply) != Outcome::again;
     }
-    // Behind one that has to come again the others do, too: pieces of one value have an order.
-    goes_on = goes_on && judge(request, *reply) != Outcome::again;
     settled += goes_on ? 1 : 0;
   }
   return settled;
 }
 
 // By itself: what follows would be written into another database.
-base::Result<bool> KeyLoader::select(std::uint64_t database) {
-  if (database == database_) {
+base::Result<bool> KeyLoader::select(const Request& next) {
+  if (next.database == database_) {
     return true;
   }
-  const auto reply = client_->call({"SELECT", std::to_string(database)});
+  OSTRAKA_ASSIGN(bool is_set, set_up(next.database, {"SELECT", std::to_string(next.database)}));
+  if (is_set && next.wants_all_copies) {
+    OSTRAKA_ASSIGN(is_set, set_up(next.database, {"OSTRAKA.CONSISTENCY", "all"}));
+  }
+  database_ = is_set ? next.database : database_;
+  return is_set;
+}
+
+base::Result<bool> KeyLoader::set_up(std::uint64_t database,
+                                     std::initializer_list<std::string_view> words) {
+  const auto reply = client_->call(words);
   if (!reply.has_value() || (reply->is_error() && is_passing(reply->text))) {
     lose(reply.has_value() ? base::Error{base::ErrorCode::busy, reply->text} : reply.error());
     return false;
@@ -343,7 +377,6 @@ base::Result<bool> KeyLoader::select(std::uint64_t database) {
     return base::fail(base::ErrorCode::invalid_argument,
                       fmt::format("database {}: {}", database, reply->text));
   }
-  database_ = database;
   return true;
 }
 

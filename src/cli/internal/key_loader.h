@@ -10,6 +10,7 @@
 #include "base/time.h"
 #include "cli/internal/held_deadlines.h"
 #include "cli/internal/redis_server.h"
+#include "codec/gathered.h"
 #include "rdb/file.h"
 
 #include <cstddef>
@@ -36,6 +37,9 @@ class KeyLoader {
   // Errors: the cluster does not answer, or takes nothing, for a minute; a database that it does
   // not have.
   [[nodiscard]] base::Status add(const rdb::Piece& piece);
+  // More than one value needs a leaderless keyspace with siblings. There it waits for all copies.
+  [[nodiscard]] base::Status add(std::uint64_t database, std::string_view key,
+                                 const codec::GatheredKey& gathered);
   [[nodiscard]] base::Status finish();
 
  private:
@@ -44,6 +48,8 @@ class KeyLoader {
     std::string key;
     std::string bytes;
     std::string_view done_already = {};  // begins an error that says so
+    std::size_t commands = 1;            // they come again together
+    bool wants_all_copies = false;
   };
   enum class Outcome : std::uint8_t { done, refused, again };
   class Pieces;
@@ -59,7 +65,10 @@ class KeyLoader {
   // Sends what is left for one database once; returns how many of them are settled.
   [[nodiscard]] base::Result<std::size_t> send(std::size_t first);
   // False: not now.
-  [[nodiscard]] base::Result<bool> select(std::uint64_t database);
+  [[nodiscard]] base::Result<bool> select(const Request& next);
+  // False: not now.
+  [[nodiscard]] base::Result<bool> set_up(std::uint64_t database,
+                                          std::initializer_list<std::string_view> words);
   // Ends the connection.
   std::size_t lose(const base::Error& error);
   [[nodiscard]] Outcome judge(const Request& request, const Reply& reply);

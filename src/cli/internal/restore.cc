@@ -8,6 +8,8 @@
 #include "cli/internal/refusals.h"
 #include "cli/internal/restore_keyspaces.h"
 #include "cli/internal/whole_keys.h"
+#include "codec/gathered.h"
+#include "codec/position.h"
 #include "codec/resp_number.h"
 #include "gateway/resp/server_info.h"
 #include "gateway/resp/stored_code.h"
@@ -86,8 +88,8 @@ class Restore {
           std::ranges::find(plan_, database, &backup::Restored::database) == plan_.end()) {
         continue;
       }
-      OSTRAKA_ASSIGN(const Reply key, client_.call({"RANDOMKEY"}, database));
-      if (key.kind == Reply::Kind::nil) {
+      OSTRAKA_ASSIGN(const bool is_used, has_keys(database));
+      if (!is_used) {
         continue;
       }
       if (!goes_on || database > done_.first) {  // the note stands in front of its first key
@@ -155,6 +157,13 @@ class Restore {
   }
 
  private:
+  // Of one database.
+  struct Loading {
+    std::uint32_t database = 0;
+    std::uint64_t keys = 0;
+    std::uint64_t unnoted = kBytesBetweenNotes;
+  };
+
   [[nodiscard]] const backup::Manifest& point() const { return chain_.front(); }
   // Databases that were not chosen may be in use, and share it.
   [[nodiscard]] std::uint64_t home_history_ms() const {
@@ -198,50 +207,122 @@ class Restore {
     return {};
   }
 
+  base::Result<bool> has_keys(std::uint32_t database) {
+    OSTRAKA_ASSIGN(const auto there, keyspaces_.find(database));
+    if (!there.has_value() || !backup::is_leaderless(*there)) {
+      OSTRAKA_ASSIGN(const Reply key, client_.call({"RANDOMKEY"}, database));
+      return key.kind != Reply::Kind::nil;
+    }
+    std::string cursor = "0";
+    do {
+      OSTRAKA_ASSIGN(const Reply page, client_.call({"SCAN", cursor}, database));
+      if (page.items.size() != 2 || !page.items[1].items.empty()) {
+        return true;
+      }
+      cursor = page.items[0].text;
+    } while (cursor != "0");
+    return false;
+  }
+
   base::Status load(const backup::Restored& restored) {
-    const std::uint32_t database = restored.database;
+    Loading loading{.database = restored.database};
+    // Reading the files, and the databases in front of it, may have taken long.
+    OSTRAKA_ASSIGN(const bool is_used, has_keys(loading.database));
+    if (is_used && !with_keys_.contains(loading.database)) {
+      return base::fail(base::ErrorCode::already_exists,
+                        fmt::format("database {} has got keys meanwhile", loading.database));
+    }
+    const backup::Part* const part =
+        restored.keyspace.has_value() ? point().find(restored.keyspace->id) : nullptr;
+    OSTRAKA_TRY(part != nullptr && backup::is_leaderless(part->keyspace)
+                    ? load_gathered(*part, loading)
+                    : load_rows(restored, loading));
+    keys_ += loading.keys;
+    return loader_.finish();
+  }
+
+  // Counts the next key. False: it need not be written.
+  base::Result<bool> is_due(Loading& loading, std::optional<std::int64_t> expires_ms,
+                            std::size_t bytes) {
+    const Reached before(loading.database, loading.keys++);
+    const bool goes_on = with_keys_.contains(loading.database);
+    const bool has_expired = expires_ms.has_value() && *expires_ms <= now_ms();
+    expired_ += has_expired ? 1 : 0;
+    // The run before may have left a part of one that has expired, with no deadline yet.
+    if (goes_on ? before < done_ : has_expired) {
+      return false;
+    }
+    if (loading.unnoted >= kBytesBetweenNotes) {
+      OSTRAKA_TRY(write_note(loading.database, before.second));
+      loading.unnoted = 0;
+    }
+    loading.unnoted += kBytesOfAnyKey + bytes;
+    return true;
+  }
+
+  void show(const Loading& loading) {
+    if (progress_.is_due()) {
+      progress_.show(fmt::format("database {}: {} keys, {} in all", loading.database, loading.keys,
+                                 keys_ + loading.keys));
+    }
+  }
+
+  base::Status load_rows(const backup::Restored& restored, Loading& loading) {
     OpenPart own;
     if (restored.keyspace.has_value()) {
       OSTRAKA_ASSIGN(own, open(restored.keyspace, moment_));
-      OSTRAKA_TRY(client_.call({"PING"}, database));  // until the node has heard of it
     }
-    // Reading the files, and the databases in front of it, may have taken long.
-    OSTRAKA_ASSIGN(const Reply some, client_.call({"RANDOMKEY"}, database));
-    if (some.kind != Reply::Kind::nil && !with_keys_.contains(database)) {
-      return base::fail(base::ErrorCode::already_exists,
-                        fmt::format("database {} has got keys meanwhile", database));
-    }
-    std::uint64_t keys = 0;
-    std::uint64_t unnoted = kBytesBetweenNotes;
     WholeKeys whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
-      const bool is_written = with_keys_.contains(database) && Reached(database, keys) < done_;
-      const bool has_expired = key.expires_ms.has_value() && *key.expires_ms <= now_ms();
-      // The run before may have left a part of it, which has no deadline yet.
-      if (!is_written && (!has_expired || with_keys_.contains(database))) {
-        if (unnoted >= kBytesBetweenNotes) {
-          OSTRAKA_TRY(write_note(database, keys));
-          unnoted = 0;
-        }
-        unnoted += kBytesOfAnyKey + key.value.size();
-        OSTRAKA_TRY(loader_.add(key));
-      }
-      ++keys;
-      expired_ += has_expired ? 1 : 0;
-      return {};
+      OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
+      return is_wanted ? loader_.add(key) : base::Status();
     });
     kv::Dump& dump = own.dump != nullptr ? *own.dump : *home_.dump;
     const model::KeyspaceId id =
-        restored.keyspace ? restored.keyspace->id : gateway::resp::keyspace_of(database);
+        restored.keyspace ? restored.keyspace->id : gateway::resp::keyspace_of(loading.database);
     for (bool has_more = true; has_more;) {
-      OSTRAKA_ASSIGN(has_more, dump.write_more(id, database, whole));
-      if (progress_.is_due()) {
-        progress_.show(
-            fmt::format("database {}: {} keys, {} in all", database, keys, keys_ + keys));
-      }
+      OSTRAKA_ASSIGN(has_more, dump.write_more(id, loading.database, whole));
+      show(loading);
     }
-    OSTRAKA_TRY(whole.end_key());
-    keys_ += keys;
-    return loader_.finish();
+    return whole.end_key();
+  }
+
+  // As new writes: the records that were read would lose to tombstones of keys that were removed
+  // since.
+  base::Status load_gathered(const backup::Part& part, Loading& loading) {
+    progress_.end();
+    warn_of_absent(part);
+    OSTRAKA_ASSIGN(const auto there, keyspaces_.find(loading.database));
+    const bool keeps_siblings = there.has_value() && backup::is_leaderless(*there) &&
+                                there->replication.conflicts == model::ConflictRule::siblings;
+    std::uint64_t thinned = 0;
+    const auto engine = backup::open_part(files_, chain_, part.keyspace.id);
+    const auto rows = engine->iterate({.family = port::Family::data, .lower = {}, .upper = {}});
+    for (rows->seek_first(); rows->valid(); rows->next()) {
+      std::optional<codec::GatheredKey> key = codec::decode_gathered_key(rows->value());
+      if (!key.has_value() || rows->key().size() < codec::kRingHashBytes) {
+        return base::fail(base::ErrorCode::format_unknown,
+                          backup::name_of(part.keyspace) + " needs a later program");
+      }
+      if (!keeps_siblings && key->values.size() > 1) {
+        key->values.erase(key->values.begin(), key->values.end() - 1);
+        ++thinned;
+      }
+      const auto expires = key->deadline_ms == 0 ? std::nullopt : std::optional(key->deadline_ms);
+      OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, expires, rows->value().size()));
+      if (is_wanted) {
+        OSTRAKA_TRY(loader_.add(loading.database,
+                                codec::key_at(model::Partition::ring, rows->key()), *key));
+      }
+      show(loading);
+    }
+    if (thinned > 0) {
+      progress_.end();
+      complain(
+          fmt::format("warning: database {} keeps no siblings here; keys that had some, and "
+                      "have only what GET gave: {}",
+                      loading.database, thinned));
+    }
+    return rows->status();
   }
 
   base::Status load_code() {

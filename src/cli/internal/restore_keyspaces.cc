@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <vector>
 
 namespace ostraka::cli {
 namespace {
@@ -108,9 +109,20 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
                                       std::uint64_t home_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   bool needs_http = home_history_ms != 0;
+  std::vector<model::KeyspaceRecord> rings;  // to be made
   for (const backup::Restored& restored : plan) {
-    const bool is_there = std::ranges::find(there, restored.database,
-                                            &model::KeyspaceRecord::database) != there.end();
+    const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
+    const bool is_there = at != there.end();
+    const model::KeyspaceRecord was = restored.keyspace.value_or(model::KeyspaceRecord());
+    if (is_there && backup::is_leaderless(*at) && !backup::is_leaderless(was)) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("{} is leaderless, and cannot take what the backup has under "
+                                    "this number: drop it",
+                                    backup::name_of(*at)));
+    }
+    if (!is_there && backup::is_leaderless(was)) {
+      rings.push_back(was);
+    }
     needs_http = needs_http || (restored.keyspace.has_value() &&
                                 (!is_there || restored.keyspace->history_ms != 0));
   }
@@ -134,7 +146,30 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
                                     http_, name));
     }
   }
+  for (const model::KeyspaceRecord& ring : rings) {
+    OSTRAKA_TRY(check_quorums(ring));
+  }
   return {};
+}
+
+// They are never lowered unasked: they could not be raised again when the cluster has grown.
+base::Status RestoredKeyspaces::check_quorums(const model::KeyspaceRecord& keyspace) {
+  OSTRAKA_ASSIGN(const auto listed, ask("nodes", nullptr));
+  const std::size_t nodes = listed.value("nodes", nlohmann::ordered_json::array()).size();
+  const model::Replication& rules = keyspace.replication;
+  const std::size_t needed = std::max(rules.read_quorum, rules.write_quorum);
+  if (nodes >= needed) {
+    return {};
+  }
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      fmt::format("{0} waits for {1} copies, and this cluster has room for {2}: add nodes, or make "
+                  "it with less first:\n  ostraka keyspace create {3} --db {4} --replication "
+                  "leaderless --replicas {5} --read {6} --write {7} --conflict {8} --endpoint {9}",
+                  backup::name_of(keyspace), needed, nodes, keyspace.name, keyspace.database,
+                  keyspace.replicas, std::min<std::size_t>(rules.read_quorum, nodes),
+                  std::min<std::size_t>(rules.write_quorum, nodes),
+                  model::kConflictRuleNames.at(static_cast<std::size_t>(rules.conflicts)), http_));
 }
 
 base::Status RestoredKeyspaces::make(const backup::Restored& restored) {

@@ -29,9 +29,11 @@ class RestoredKeyspaces {
   // Behind the keys, or each of them would leave a former value.
   [[nodiscard]] base::Status set_history(std::span<const backup::Restored> plan,
                                          std::uint64_t home_history_ms);
+  // As the cluster has it now.
+  [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 
  private:
-  [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
+  [[nodiscard]] base::Status check_quorums(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
                                                          const nlohmann::ordered_json& body);
   [[nodiscard]] base::Status insist(const std::string& what, const nlohmann::ordered_json& body);

@@ -52,8 +52,8 @@ struct Keyspace {
 };
 
 // The low bits of a request's identifier say who waits for its answer.
-enum class Asker : std::uint8_t { coordinator = 0, repair = 1, hand_off = 2, reaper = 3 };
-inline constexpr unsigned kAskerBits = 2;
+enum class Asker : std::uint8_t { coordinator, repair, hand_off, reaper, gatherer };
+inline constexpr unsigned kAskerBits = 3;
 
 struct Context {
   Context(const Environment& environment_given, const Options& options_given,

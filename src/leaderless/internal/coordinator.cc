@@ -36,6 +36,13 @@ base::Error was_dropped() { return {base::ErrorCode::not_found, "the keyspace wa
 void Coordinator::start(Request request, OnDone on_done) {
   const base::Instant now = context_.now();
   const codec::Operation& operation = request.operation;
+  if (is_gathering(operation)) {
+    gatherer_.start(operation, request.deadline,
+                    [done = std::move(on_done)](base::Result<std::string> page) mutable {
+                      done(std::move(page), {});
+                    });
+    return;
+  }
   if (!is_of_one_key(operation) && !is_walk(operation)) {
     on_done(base::fail(base::ErrorCode::unsupported, "in a leaderless keyspace"), {});
     return;

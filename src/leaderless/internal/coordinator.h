@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "codec/operation.h"
 #include "leaderless/internal/context.h"
+#include "leaderless/internal/gatherer.h"
 #include "leaderless/quorum.h"
 #include "router/router.h"
 
@@ -37,7 +38,7 @@ class Coordinator {
  public:
   using OnDone = std::move_only_function<void(base::Result<std::string>, router::Reached)>;
 
-  explicit Coordinator(Context& context) : context_(context) {}
+  Coordinator(Context& context, Gatherer& gatherer) : context_(context), gatherer_(gatherer) {}
 
   // May call back from within.
   void start(Request request, OnDone on_done);
@@ -94,6 +95,7 @@ class Coordinator {
   void finish(At at, base::Result<std::string> results, router::Reached reached);
 
   Context& context_;
+  Gatherer& gatherer_;
   Runs runs_;
   std::vector<std::pair<Ticket, std::uint64_t>> awaiting_disk_;  // and the round
   std::size_t bytes_ = 0;                                        // of the operations of runs_

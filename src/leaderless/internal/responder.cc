@@ -1,6 +1,7 @@
 #include "leaderless/internal/responder.h"
 
 #include "codec/position.h"
+#include "leaderless/internal/gatherer.h"
 #include "leaderless/key_commands.h"
 #include "leaderless/merkle_tree.h"
 
@@ -152,6 +153,9 @@ base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
   }
   if (request.kind == Kind::check) {
     return answer_check(context, from, request);
+  }
+  if (request.kind == Kind::gather) {
+    return answer_gather(context, keyspace, from, request);
   }
   return request.kind == Kind::forget ? forget_all(context, keyspace, request.body)
                                       : answer_repair(context, keyspace, from, request);

@@ -1,6 +1,7 @@
 // OSTRAKA.BACKUP: the questions of `ostraka backup`, each an operation or two on the past of the
 // shards. The tool puts them together: docs/formats/backup.md.
 #include "codec/directory.h"
+#include "codec/gathered.h"
 #include "codec/past.h"
 #include "codec/resp_number.h"
 #include "codec/result_value.h"
@@ -46,7 +47,7 @@ std::optional<std::int64_t> backup_number(base::ByteView word) {
   return number.has_value() && *number >= 0 ? number : std::nullopt;
 }
 
-// The home shard, or a keyspace in shards.
+// The home shard, or a keyspace beside it.
 std::optional<model::KeyspaceId> backup_part(base::ByteView word) {
   const std::int64_t number = backup_number(word).value_or(0);
   const model::KeyspaceId id(static_cast<std::uint32_t>(number));
@@ -115,6 +116,9 @@ class BackupJob final : public Job {
     if (is("renew", 4, kAny)) {
       return backup_number(arguments[0]).has_value() &&
              ask_moment(context.call, codec::kPastRenews, arguments[0], arguments.subspan(1));
+    }
+    if (is("gather", 3, 4)) {
+      return ask_gathered(context.call, arguments);
     }
     return is("rows", 5, 5) && ask_rows(context.call, arguments);
   }
@@ -197,6 +201,21 @@ class BackupJob final : public Job {
               .number2 = from,
               .key = arguments[3],
               .key2 = arguments[4]});
+    answer_ = &BackupJob::answer_rows;
+    return true;
+  }
+
+  bool ask_gathered(codec::CommandBuilder& call, Arguments arguments) {
+    const std::optional<model::KeyspaceId> part = backup_part(arguments[0]);
+    const bool skips = equals_ignoring_case(arguments.back(), "skip") && arguments.size() == 4;
+    if (!part.has_value() || !model::is_partitioned(*part) || (!skips && arguments.size() == 4)) {
+      return false;
+    }
+    call.add({.code = codec::OpCode::past_rows,
+              .keyspace = *part,
+              .flags = skips ? codec::kGatherSkipsAbsent : 0,
+              .key = arguments[1],
+              .key2 = arguments[2]});
     answer_ = &BackupJob::answer_rows;
     return true;
   }
