@@ -2,11 +2,13 @@ ostraka_module(
   NAME leaderless
   LAYER 4a
   SOURCES
+    gathered_page.cc
     internal/anti_entropy.cc
     internal/beats.cc
     internal/client_session.cc
     internal/context.cc
     internal/coordinator.cc
+    internal/gatherer.cc
     internal/hand_off.cc
     internal/journal.cc
     internal/kept_cache.cc
@@ -28,6 +30,7 @@ ostraka_module(
     written_records.cc
   HEADERS
     environment.h
+    gathered_page.h
     key_commands.h
     layout.h
     liveness.h
@@ -44,6 +47,7 @@ ostraka_module(
     internal/client_session.h
     internal/context.h
     internal/coordinator.h
+    internal/gatherer.h
     internal/hand_off.h
     internal/journal.h
     internal/kept_cache.h
@@ -58,6 +62,7 @@ ostraka_module(
   DEPS base model port codec protocol/core protocol/ring peer router
   EXTERNAL fmt::fmt
   TESTS
+    gathered_page_test.cc
     kept_cache_test.cc
     key_commands_test.cc
     owners_test.cc

@@ -154,6 +154,7 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc
+    appointed_recovery_test.cc
     appointed_test.cc
     bundles_test.cc
     channels_test.cc
@@ -170,6 +171,7 @@ ostraka_module(
     keyspace_definition_test.cc
     keyspaces_test.cc
     keyspaces_world_test.h
+    leaderless_backup_test.cc
     leaderless_test.cc
     leaderless_members_test.cc
     leaderless_world_test.h

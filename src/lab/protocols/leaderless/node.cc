@@ -38,6 +38,7 @@ class ClusterHost final : public product::Host {
   void checkpoint(std::move_only_function<void(base::Status)> /*never_done*/) override {}
   [[nodiscard]] bool has_room() const override { return true; }
   [[nodiscard]] bool is_damaged() const override { return false; }
+  [[nodiscard]] base::Budget* record_budget() override { return nullptr; }
 
  private:
   const Cluster& cluster_;
