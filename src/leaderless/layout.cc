@@ -14,12 +14,18 @@ constexpr std::uint8_t kLayoutFormat = 1;
 constexpr std::size_t kTotalWeightMax =
     protocol::ring::kTokensMax / protocol::ring::kTokensPerWeight;
 
+// As with shards, another host comes before all that the keyspace asks for.
+std::vector<std::string> labels_to_spread(const model::KeyspaceRecord& keyspace) {
+  std::vector<std::string> labels{"host"};
+  labels.insert(labels.end(), keyspace.spread.begin(), keyspace.spread.end());
+  return labels;
+}
+
 RingStep step_of(const Candidate& member, const model::KeyspaceRecord& keyspace) {
   RingStep step = member.step;
   step.weight = std::clamp(step.weight, 1U, kWeightMax);
-  std::erase_if(step.labels, [&keyspace](const auto& label) {
-    return label.first != kZoneLabel &&
-           std::ranges::find(keyspace.spread, label.first) == keyspace.spread.end();
+  std::erase_if(step.labels, [spread = labels_to_spread(keyspace)](const auto& label) {
+    return label.first != kZoneLabel && std::ranges::find(spread, label.first) == spread.end();
   });
   return step;
 }
@@ -131,7 +137,7 @@ Layout plan_layout(const Layout& layout, std::span<const Candidate> members,
       planned.steps.push_back({.node = node, .weight = 0, .labels = step.labels});
     }
   }
-  planned.next = {planned.steps.size(), keyspace.replicas, keyspace.spread};
+  planned.next = {planned.steps.size(), keyspace.replicas, labels_to_spread(keyspace)};
   planned.given_up.clear();
   for (const Candidate& member : members) {
     if (planned.is_changing() && stays_given_up(member, layout)) {

@@ -82,6 +82,29 @@ TEST_F(LeaderlessRing, CopiesLieInDifferentZones) {
   }
 }
 
+TEST_F(LeaderlessRing, CopiesLieOnDifferentHostsUnasked) {
+  found(6);
+  for (Candidate& member : members_) {
+    member.step.labels["host"] = std::to_string(member.step.node.value() % 3);
+  }
+  const Owners owners(settled(plan()));
+  for (std::uint32_t partition = 0; partition < kPartitions; ++partition) {
+    std::set<std::uint32_t> hosts;
+    for (const NodeId owner : owners.now(partition)) {
+      hosts.insert(owner.value() % 3);
+    }
+    ASSERT_EQ(hosts.size(), 3U) << partition;
+  }
+}
+
+TEST_F(LeaderlessRing, ANodeOfTwiceTheWeightOwnsAboutTwiceAsMuch) {
+  keyspace_.replicas = 1;
+  found(3);
+  members_.front().step.weight = 2;
+  layout_ = settled(plan());
+  EXPECT_NEAR(shares().at(NodeId(1)), 512, 64);
+}
+
 TEST_F(LeaderlessRing, ANodeStaysWhileNobodyCanTakeItsPlace) {
   found(3);
   members_[0].is_draining = true;
