@@ -112,6 +112,8 @@
   X(router, unbounded_queue_time, "takes writes however long those before them wait")              \
   X(router, session_in_any_copy, "a session reads on in a copy that is behind the one before")     \
   X(router, session_of_one_shard, "what a session saw in one shard asks nothing of the others")    \
+  X(leaderless, session_ignored, "a session waits for no more copies than any client")             \
+  X(leaderless, slow_clocks_unseen, "the loss window leaves out clocks that are behind")           \
   X(router, overtake_moved, "a command whose keys moved is overtaken by those behind it")          \
   X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
   X(router, reads_unchecked, "what a transaction has read is not looked at again when it ends")    \

@@ -18,6 +18,7 @@ ostraka_module(
     internal/stored_state.cc
     key_commands.cc
     layout.cc
+    member_clocks.cc
     merkle_tree.cc
     messages.cc
     owners.cc
@@ -29,6 +30,7 @@ ostraka_module(
     key_commands.h
     layout.h
     liveness.h
+    member_clocks.h
     merkle_tree.h
     messages.h
     owners.h
@@ -55,6 +57,7 @@ ostraka_module(
   EXTERNAL fmt::fmt
   TESTS
     key_commands_test.cc
+    member_clocks_test.cc
     owners_test.cc
     quorum_test.cc
     record_test.cc

@@ -309,6 +309,11 @@ bool bury(Record& record) {
   return changes;
 }
 
+bool note_expiry(Record& record, std::int64_t now_ms) {
+  return record.has_content() && !record.is_alive(now_ms) &&
+         std::exchange(record.lifetime.deadline_ms, Lifetime::kOver) != Lifetime::kOver;
+}
+
 bool is_behind_clock(const Record& record, std::int64_t now_ms) {
   return record.highest_stamp() < stamp_at(now_ms);
 }

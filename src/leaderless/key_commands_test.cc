@@ -121,6 +121,26 @@ TEST_F(LeaderlessKeyCommands, AnIncrementLeavesADeadlineThatItHasNotSeen) {
   }
 }
 
+TEST_F(LeaderlessKeyCommands, ANotedExpiryHoldsByEveryClockAndUndoesNoWriteThatItHasMissed) {
+  set_for(here_, 10);
+  const Record unaware = here_;
+  Record persisted = here_;
+  run(persisted, {.code = OpCode::persist});
+  EXPECT_FALSE(note_expiry(here_, now_ms_ + 10));
+  EXPECT_TRUE(note_expiry(here_, now_ms_ + 11));
+  EXPECT_FALSE(note_expiry(here_, now_ms_ + 11));
+  const auto merged_with = [this](Record other) {
+    merge(other, here_, rule_);
+    return get(other);
+  };
+  EXPECT_EQ(merged_with(unaware), "");
+  EXPECT_EQ(merged_with(persisted), "5");
+  now_ms_ += 20;
+  Record counted_anew = unaware;
+  add(counted_anew, 1);
+  EXPECT_EQ(merged_with(counted_anew), "1");
+}
+
 TEST_F(LeaderlessKeyCommands, ATombstoneThatReturnsBringsNoDeadline) {
   set_for(there_, 10);
   const Record before = there_;

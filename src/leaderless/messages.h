@@ -24,12 +24,14 @@ enum class Kind : std::uint8_t {
   forward = 6,  // number = level + 256 * ms left, body = a command of one operation
   // key, number = hash that the asker has -> number = own hash, body = the record if it differs
   read = 7,
-  peek = 8,       // the same, answered whether the record is durable or not
-  put = 9,        // key, body = record; answered when it is durable
-  offer = 10,     // the same; body = pairs of key and record
-  check = 11,     // body = pairs of key and hash -> a byte for each: 1 = that is durable here
-  forget = 12,    // the same pairs: such records go. Not answered
-  roots = 13,     // body = a bit for each partition, number = their hash -> each one's, or nothing
+  peek = 8,     // the same, answered whether the record is durable or not
+  put = 9,      // key, body = record; answered when it is durable
+  offer = 10,   // the same; body = pairs of key and record
+  check = 11,   // body = pairs of key and hash -> a byte for each: 1 = that is durable here
+  forget = 12,  // the same pairs: such records go. Not answered
+  // body = a bit for each partition, number = their hash
+  // -> body = each one's, or nothing; number = wall clock, key = last stamp
+  roots = 13,
   children = 14,  // number = level, body = nodes of it -> the hashes below each
   // key = position to begin at, body = leaves, each with the hashes that the asker has
   // -> body = pairs of the other records, number = leaves that are done, key = where to go on

@@ -15,7 +15,10 @@ std::size_t needed_of(std::size_t owners, router::Copies level, std::size_t usua
     case router::Copies::quorum:
     case router::Copies::local_quorum:
       return owners / 2 + 1;
+    case router::Copies::session:
+      return std::max(owners / 2 + 1, usual);
     case router::Copies::all:
+    case router::Copies::session_all:
       return owners;
     case router::Copies::usual:
       break;

@@ -34,6 +34,14 @@ struct Standing {
   router::Reached reached = {};  // of the group that has fared worst
 };
 
+// What a client with a session gets in the place of `level`: any two such quorums overlap.
+[[nodiscard]] inline router::Copies level_in_session(router::Copies level) {
+  return level == router::Copies::all ? router::Copies::session_all : router::Copies::session;
+}
+[[nodiscard]] inline bool is_of_session(router::Copies level) {
+  return level == router::Copies::session || level == router::Copies::session_all;
+}
+
 class Quorum {
  public:
   // For a request of `self` at that level; `usual`: the keyspace's quorum for it.

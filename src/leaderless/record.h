@@ -15,6 +15,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <tuple>
 #include <vector>
 
 namespace ostraka::leaderless {
@@ -68,9 +69,16 @@ struct Tally {
 
 // Of the key as a whole; the later one counts.
 struct Lifetime {
+  // A deadline that every clock has passed. It replaces any other of the same stamp.
+  static constexpr std::int64_t kOver = 1;
+
   Stamp stamp = 0;
   std::int64_t deadline_ms = 0;  // 0: none
-  friend auto operator<=>(const Lifetime&, const Lifetime&) = default;
+  friend bool operator==(const Lifetime&, const Lifetime&) = default;
+  friend std::strong_ordering operator<=>(const Lifetime& a, const Lifetime& b) {
+    return std::tuple(a.stamp, a.deadline_ms == kOver, a.deadline_ms) <=>
+           std::tuple(b.stamp, b.deadline_ms == kOver, b.deadline_ms);
+  }
 };
 
 struct Record {

@@ -83,7 +83,7 @@ std::vector<Record> any_history(base::Prng& prng, ConflictRule rule) {
     Copy& copy = copies[prng.below(copies.size())];
     copy.clock = prng.below(40);
     copy.now_ms = kNow + prng.between(0, 10);
-    const std::uint64_t kind = prng.below(9);
+    const std::uint64_t kind = prng.below(10);
     if (kind == 0) {
       copy.set(std::to_string(step));
     } else if (kind == 1) {
@@ -96,6 +96,8 @@ std::vector<Record> any_history(base::Prng& prng, ConflictRule rule) {
       copy.run({.code = OpCode::expire_in, .deadline_ms = prng.between(1, 8)});
     } else if (kind == 5) {
       contexts.push_back(copy.read().front());
+    } else if (kind == 6) {
+      note_expiry(copy.record, copy.now_ms);
     } else {
       merge(copy.record, states[prng.below(states.size())], rule);
     }

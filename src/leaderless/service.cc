@@ -128,6 +128,7 @@ void Service::Impl::adopt(Definition definition) {
   if (known != nullptr) {
     fresh.is_listed = known->is_listed;
     fresh.writer = std::move(known->writer);
+    fresh.clocks = std::move(known->clocks);
   }
   const Keyspace& keyspace = context.keyspaces.insert_or_assign(id, std::move(fresh)).first->second;
   for (const model::Member& member : context.environment.host.members()) {
@@ -334,9 +335,26 @@ Status Service::status() const {
                                 .epoch = keyspace.epoch(),
                                 .is_changing = keyspace.definition.layout.is_changing(),
                                 .partitions_with_strays = partitions_with_strays(context, keyspace),
-                                .unrepaired = context.now() - oldest});
+                                .unrepaired = context.now() - oldest,
+                                .loss_window = loss_window(id)});
   }
   return status;
+}
+
+std::optional<LossWindow> Service::loss_window(model::KeyspaceId keyspace) const {
+  Context& context = impl_->context;
+  const Keyspace* const known = context.find(keyspace);
+  if (known == nullptr || known->definition.conflicts != model::ConflictRule::last_writer_wins) {
+    return std::nullopt;
+  }
+  std::vector<model::NodeId> others;
+  for (const model::Member& member : context.environment.host.members()) {
+    if (member.id != context.self()) {
+      others.push_back(member.id);
+    }
+  }
+  return known->clocks.window({.wall_ms = context.wall_ms(), .last = known->writer.last}, others,
+                              context.now());
 }
 
 std::vector<Service::PartitionState> Service::partitions(model::KeyspaceId keyspace) const {

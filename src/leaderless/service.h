@@ -9,6 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "leaderless/environment.h"
+#include "leaderless/member_clocks.h"
 #include "model/directory.h"
 #include "model/ids.h"
 #include "router/keyspace_server.h"
@@ -38,6 +39,7 @@ struct KeyspaceStatus {
   std::size_t partitions_with_strays = 0;
   // This node has all that other owners had so long ago.
   base::Duration unrepaired;
+  std::optional<LossWindow> loss_window = {};
 };
 
 struct Status {
@@ -71,6 +73,8 @@ class Service final : public router::KeyspaceServer {
   // Whether every node has said that it has what it is to own when this change is over.
   [[nodiscard]] bool may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const;
   [[nodiscard]] Status status() const;
+  // Of a keyspace with last-writer-wins; else none.
+  [[nodiscard]] std::optional<LossWindow> loss_window(model::KeyspaceId keyspace) const;
   // For tests and the simulator: the hash of all that this node has of each partition, and whether
   // it is an owner. Empty when it does not know the keyspace.
   struct PartitionState {

@@ -170,6 +170,7 @@ ostraka_module(
     keyspace_definition_test.cc
     keyspaces_test.cc
     keyspaces_world_test.h
+    leaderless_guarantees_test.cc
     leaderless_test.cc
     leaderless_members_test.cc
     leaderless_world_test.h

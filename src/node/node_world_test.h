@@ -89,7 +89,7 @@ struct Machine : NodeListener {
   base::Status start(Options options, std::uint64_t seed) {
     ready = false;
     fatal.reset();
-    executor = std::make_unique<sim_ports::SimExecutor>(scheduler, clock, seed);
+    executor = std::make_unique<sim_ports::SimExecutor>(scheduler, clock, seed, job_latency);
     network = std::make_unique<sim_ports::SimNetwork>(fabric, *executor, name);
     files = disk->open_process();
     options.name = name;
@@ -127,6 +127,7 @@ struct Machine : NodeListener {
   sim_ports::SimFabric& fabric;
   std::string name;
   sim_ports::SimClock clock;
+  sim_ports::SimExecutor::JobLatency job_latency;  // of its disk, from the next start on
   std::unique_ptr<port::Interpreter> interpreter = script::make_lua_interpreter();
   std::unique_ptr<sim_ports::SimDisk> disk = std::make_unique<sim_ports::SimDisk>();
   KeptLog log;

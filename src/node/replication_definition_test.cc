@@ -130,6 +130,16 @@ TEST(ReplicationPromises, FollowFromTheNumbers) {
   EXPECT_THAT(of("leaderless", R"(,"write_quorum":1)").loss, HasSubstr("only it had"));
 }
 
+TEST(ReplicationPromises, ToSessionsSayWhatTheyCostAndWhereTheyEnd) {
+  const auto of = [](const std::string& kind, const std::string& more) {
+    return promise_to_sessions(record_replicated_by(kind, more));
+  };
+  EXPECT_THAT(of("leaderless", R"(,"replicas":5,"read_quorum":1,"write_quorum":4)"),
+              HasSubstr("reads wait for 3 and its writes for 4 of 5 copies"));
+  EXPECT_THAT(of("primary-backup", R"(,"mode":"performance")"), HasSubstr("takeover has lost"));
+  EXPECT_THAT(of("chain", ""), ::testing::EndsWith("also after READONLY"));
+}
+
 TEST(ReplicationPromises, AreThoseOfTheShardWithTheFewestVoters) {
   const auto shown = [](const std::string& kind, const std::vector<std::uint32_t>& voters) {
     const model::KeyspaceRecord keyspace = record_replicated_by(kind, R"(,"replicas":3)");

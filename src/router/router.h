@@ -32,7 +32,16 @@ enum class ConsistencyKind : std::uint8_t {
 };
 
 // How many copies of a leaderless keyspace a read or a write waits for. Numbers are on the wire.
-enum class Copies : std::uint8_t { usual = 0, one = 1, quorum = 2, all = 3, local_quorum = 4 };
+enum class Copies : std::uint8_t {
+  usual = 0,
+  one = 1,
+  quorum = 2,
+  all = 3,
+  local_quorum = 4,
+  // No client names these: they take the place of the others while it has a session.
+  session = 5,  // a majority of the owners, or the usual number if that is more
+  session_all = 6,
+};
 
 // Those that have answered, of the key that has fared worst.
 struct Reached {

@@ -17,6 +17,8 @@ set(scenario_names
     cut_steps
     d1_ack_power
     e10_next_version
+    e2_kinds
+    e2_leaderless
     e2_sessions
     e3_pairs
     e4_calm
@@ -39,6 +41,7 @@ set(scenario_names
     elements_snapshot
     fsync_failures
     groups
+    last_writer_skew
     lossy
     members
     merge_crashes
@@ -192,6 +195,7 @@ ostraka_module(
     internal/pipeline_workload.cc
     internal/group_workload.cc
     internal/queue_workload.cc
+    internal/race_workload.cc
     internal/recorded_workload.cc
     internal/rival_workload.cc
     internal/rotten_engine.cc
@@ -262,6 +266,7 @@ ostraka_module(
     internal/pipeline_workload.h
     internal/group_workload.h
     internal/queue_workload.h
+    internal/race_workload.h
     internal/recorded_workload.h
     internal/rival_workload.h
     internal/rotten_engine.h

@@ -13,6 +13,7 @@
 #include "sim/internal/past_workload.h"
 #include "sim/internal/pipeline_workload.h"
 #include "sim/internal/queue_workload.h"
+#include "sim/internal/race_workload.h"
 #include "sim/internal/recorded_workload.h"
 #include "sim/internal/rival_workload.h"
 #include "sim/internal/scripted_workload.h"
@@ -71,6 +72,22 @@ internal::CartOptions cart_options(Parameters& rest) {
   options.database = take_count(rest, "database", 0);
   options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
   return options;
+}
+
+internal::RaceOptions race_options(Parameters& rest) {
+  internal::RaceOptions options;
+  options.pairs = std::max(1U, take_count(rest, "pairs", options.pairs));
+  options.database = take_count(rest, "database", 0);
+  options.start_ms = take_number(rest, "start_ms", options.start_ms);
+  options.gap_ms_max = take_number(rest, "gap_ms", options.gap_ms_max);
+  return options;
+}
+
+std::unique_ptr<Workload> make_of_ring(World& world, const std::string& name, Parameters& rest) {
+  if (name == "races") {
+    return std::make_unique<internal::RaceWorkload>(world, race_options(rest));
+  }
+  return std::make_unique<internal::CartWorkload>(world, cart_options(rest));
 }
 
 internal::ElementOptions element_options(const std::string& name, Parameters& rest) {
@@ -164,6 +181,7 @@ internal::SessionOptions session_options(Parameters& rest) {
   options.keys = std::max(2U, take_count(rest, "keys", options.keys));
   options.databases = take_databases(rest);
   options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  options.outsider_one_in = take_count(rest, "outsider_one_in", 0);
   return options;
 }
 
@@ -260,8 +278,8 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
     return std::make_unique<internal::BulkWorkload>(world, options);
   }
-  if (name == "carts") {
-    return std::make_unique<internal::CartWorkload>(world, cart_options(rest));
+  if (name == "carts" || name == "races") {
+    return make_of_ring(world, name, rest);
   }
   if (name == "walks") {
     return std::make_unique<internal::WalkWorkload>(world, walk_options(rest));

@@ -1,11 +1,13 @@
 """Users whose requests go to any node with the token of the one before, reading whatever copy is
-there, while nodes are paused and killed and shards are split and merged: `ostraka check` finds
-their history sequentially consistent. Also what the program says of a keyspace's replication."""
+there and a leaderless keyspace that waits for one copy, while nodes are paused and killed and shards
+are split and merged: `ostraka check` finds their history sequentially consistent. Also what the
+program says of a keyspace's replication."""
 
 import itertools
 import json
 import pathlib
 import random
+import re
 import subprocess
 import sys
 import threading
@@ -15,7 +17,8 @@ from shards_test import REFUSED, ostraka, shards
 from workload import History, seeded
 
 CUT = 17
-KEYS = [(0, "a"), (0, "b"), (CUT, "a"), (CUT, "n"), (CUT, "z")]
+RING = 23
+KEYS = [(0, "a"), (0, "b"), (CUT, "a"), (CUT, "n"), (CUT, "z"), (RING, "a"), (RING, "b")]
 LEVELS = ("sequential", "causal", "read-your-writes", "monotonic-reads", "monotonic-writes",
           "writes-follow-reads", "eventual")
 USERS = 4
@@ -26,7 +29,7 @@ class Users:
         self.cluster = cluster
         self.history = History("register")
         self.values = itertools.count(1)
-        self.at_copies = 0
+        self.at_copies = self.on_ring = 0
         self.faults = []
         self.ending = threading.Event()
         self.threads = [threading.Thread(target=self.run, args=(user, random.Random(rng.random())),
@@ -79,23 +82,36 @@ class Users:
                              value)
         else:
             self.history.add(user, "ok", *called, value or (reply and int(reply)))
-            self.at_copies += isinstance(last, list) and b"session" in last
+            is_of_session = isinstance(last, list) and b"session" in last
+            self.at_copies += is_of_session and database != RING
+            self.on_ring += is_of_session and database == RING
         return token if isinstance(token, bytes) else b""
 
     def go_on(self):
-        goal = self.at_copies + 60
-        wait_until(lambda: self.faults or self.at_copies >= goal, 60, "copies answer sessions")
+        at_copies, on_ring = self.at_copies + 60, self.on_ring + 20
+        wait_until(lambda: self.faults or (self.at_copies >= at_copies and self.on_ring >= on_ring),
+                   60, "copies answer sessions")
 
     def read_final_values(self):
         for process, node in enumerate(self.cluster.nodes, USERS):
             for database, key in KEYS:
                 with node.client() as client:
-                    client.pipeline([("SELECT", database), ("READONLY", 0)])
+                    client.pipeline([("SELECT", database), ("READONLY", 0),
+                                     ("OSTRAKA.CONSISTENCY", "all")])
                     self.history.add(process, "invoke", "read", f"{database}/{key}", None)
                     self.history.events[-1]["final"] = True
-                    reply = client.call("GET", key)
+                    reply = answered(client, "GET", key)
                     self.history.add(process, "ok", "read", f"{database}/{key}",
                                      reply and int(reply))
+
+
+def answered(client, *command):
+    """The first reply that is no error: a busy machine may make a copy look absent."""
+    def attempt():
+        replies = client.pipeline([command])
+        return not isinstance(replies[0], RedisError) and replies
+
+    return wait_until(attempt, 30, "all copies answer")[0]
 
 
 def judged(events, folder, level, code, *flags):
@@ -132,6 +148,20 @@ def check_the_choice(node):
         assert reason in ostraka(node, "keyspace", *words, code=REFUSED), words
 
 
+def check_what_a_ring_shows(node):
+    def shown_with_all_clocks():
+        shown = ostraka(node, "keyspace", "show", "ring")
+        return "not read lately" not in shown and shown
+
+    shown = wait_until(shown_with_all_clocks, 30, "all clocks are read")
+    assert "its reads wait for 2 and its writes for 2 of 3 copies" in shown, shown
+    assert re.search(r"^loss window: [1-9]\d* ms; ", shown, re.M), shown
+    metrics = dict(re.findall(r'^ostraka_leaderless_(\w+)\{keyspace="ring"\} (\S+)$',
+                              node.get("/metrics")[1], re.M))
+    assert float(metrics["loss_window_seconds"]) > 0, metrics
+    assert {"unmeasured_clocks", "unrepaired_seconds"} <= metrics.keys(), metrics
+
+
 def check_linearizable_reads_have_no_age(cluster):
     done = subprocess.run(
         [binary(), "bench", "--redis", ",".join(f"127.0.0.1:{n.redis}" for n in cluster.nodes),
@@ -151,6 +181,8 @@ def main():
         check_linearizable_reads_have_no_age(cluster)
         ostraka(first, "keyspace", "create", "cut", "--db", str(CUT), "--partition", "range",
                 "--split-at", "m")
+        ostraka(first, "keyspace", "create", "ring", "--db", str(RING), "--replication",
+                "leaderless", "--read", "1", "--write", "1", "--conflict", "last-writer-wins")
         with Users(cluster, seeded()) as users:
             users.go_on()
             left, right = (str(row["id"]) for row in shards(first, "cut"))
@@ -167,6 +199,7 @@ def main():
             second.start()
             users.go_on()
         cluster.wait_until_whole()
+        check_what_a_ring_shows(first)
         users.read_final_values()
         for level in LEVELS:
             print(" ", judged(users.history.events, cluster.folder, level, 0).strip(), flush=True)

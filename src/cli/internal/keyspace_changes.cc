@@ -33,6 +33,15 @@ std::string list_text(const Json& list) {
   return text;
 }
 
+// Of a keyspace with last-writer-wins.
+void print_loss_window(const Json& window) {
+  const std::string unmeasured = list_text(window.value("unmeasured", Json::array()));
+  fmt::print(
+      "loss window: {} ms; a write can lose to one that it has not seen and that was made so long "
+      "before it{}\n",
+      number(window, "ms"), unmeasured.empty() ? "" : "; clocks not read lately: " + unmeasured);
+}
+
 void print_definition(const Json& keyspace) {
   fmt::print("{}: {}, clients reach it by SELECT {}\n", cell(keyspace, "name"),
              cell(keyspace, "partition"), cell(keyspace, "database"));
@@ -47,6 +56,9 @@ void print_definition(const Json& keyspace) {
   }
   fmt::print("replication: {}\n", replication_cell(keyspace));
   print_promises(keyspace);
+  if (keyspace.contains("loss_window")) {
+    print_loss_window(keyspace["loss_window"]);
+  }
   const bool is_ring = cell(keyspace, "partition") == "ring";
   const std::string spread = list_text(keyspace.value("spread", Json::array()));
   const std::string leaders = cell(keyspace, "prefer_leader");

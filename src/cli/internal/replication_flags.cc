@@ -80,6 +80,9 @@ void print_promises(const nlohmann::ordered_json& keyspace) {
   }
   fmt::print("  a write is answered when: {}\n", cell(*promises, "write"));
   fmt::print("  a read returns: {}\n", cell(*promises, "read"));
+  if (promises->contains("session")) {
+    fmt::print("  a session reads: {}\n", cell(*promises, "session"));
+  }
   fmt::print("  lost when a node dies: {}\n", cell(*promises, "loss"));
   fmt::print("  without service then: {}\n", cell(*promises, "outage"));
 }

@@ -170,6 +170,11 @@ void AntiEntropy::on_answer(model::NodeId from, const Message& answer) {
     round_.reset();  // the next one begins at the roots, and finds less
     return;
   }
+  if (round_->asked == Kind::roots) {
+    const ClockReading theirs{.wall_ms = static_cast<std::int64_t>(answer.number),
+                              .last = base::Reader(answer.key).u64()};
+    keyspace->clocks.add(from, theirs, round_->asked_at, context_.now());
+  }
   keyspace->taken = round_->asked == Kind::records ? context_.shelf.last() : keyspace->taken;
   timer_->arm(context_.now() + context_.rest_after(round_->bytes + answer.body.size()));
 }

@@ -1,6 +1,7 @@
 #include "leaderless/internal/client_session.h"
 
 #include "base/hash.h"
+#include "base/planted_bug.h"
 #include "codec/result_value.h"
 #include "leaderless/internal/key_walk.h"
 
@@ -12,6 +13,20 @@ namespace {
 
 constexpr std::size_t kPartsAtOnceMax = 128;
 constexpr std::size_t kResultBytesMax = 256U << 20;
+
+router::Copies level_of(const router::Consistency& wanted) {
+  return wanted.mark == nullptr || planted(base::PlantedBug::leaderless_session_ignored)
+             ? wanted.copies
+             : level_in_session(wanted.copies);
+}
+
+// The keyspace, or the level that the client has chosen, would have been content with fewer.
+base::Error explained(base::Error error, const router::Consistency& wanted) {
+  if (error.code == base::ErrorCode::no_quorum && level_of(wanted) == router::Copies::session) {
+    error.context = "a session needs a majority of the key's owners at least";
+  }
+  return error;
+}
 
 }  // namespace
 
@@ -74,7 +89,7 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
   const router::Call& call = *pending->call;
   coordinator_.start({.command = call.command,
                       .operation = operation,
-                      .level = call.consistency.copies,
+                      .level = level_of(call.consistency),
                       .deadline = call.deadline},
                      [this, alive = alive_, pending, index, key](base::Result<std::string> results,
                                                                  router::Reached reached) {
@@ -100,7 +115,7 @@ void ClientSession::on_done(Calls::iterator pending, std::size_t index,
     pending->parts[index].results = *std::move(results);
   } else if (!pending->error.has_value() ||
              base::certainty_of(results.error().code) == base::Certainty::indefinite) {
-    pending->error = results.error();
+    pending->error = explained(results.error(), call.consistency);
   }
   if (reached != router::Reached() &&
       (call.reached == router::Reached() || reached.owners < call.reached.owners)) {

@@ -10,6 +10,7 @@
 #include "leaderless/internal/shelf.h"
 #include "leaderless/layout.h"
 #include "leaderless/liveness.h"
+#include "leaderless/member_clocks.h"
 #include "leaderless/messages.h"
 #include "leaderless/owners.h"
 #include "leaderless/record.h"
@@ -29,7 +30,7 @@ struct Report {
   base::Instant calm_since = base::Instant::never();
 };
 
-// Of one epoch, but for the writer.
+// Of one epoch, but for the writer and the clocks.
 struct Keyspace {
   explicit Keyspace(Definition given) : definition(std::move(given)), owners(definition.layout) {}
 
@@ -44,6 +45,7 @@ struct Keyspace {
     Stamp last = 0;
     std::map<std::uint32_t, Actor> actors;  // of partitions that have given records away
   } writer;
+  MemberClocks clocks;
   std::map<model::NodeId, Report> reports;  // this node's own, too
   // When the last comparison with a node began that has ended.
   std::map<model::NodeId, base::Instant> compared_at;

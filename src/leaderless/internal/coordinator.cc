@@ -64,7 +64,7 @@ void Coordinator::on_forward(model::NodeId from, const Message& message) {
                   .is_forwarded = true};
   if (!codec::CommandReader(request.command.view()).next(request.operation).value_or(false) ||
       request.operation.keyspace != message.keyspace ||
-      level > static_cast<std::uint64_t>(router::Copies::local_quorum)) {
+      level > static_cast<std::uint64_t>(router::Copies::session_all)) {
     context_.refuse(from, message.id, {base::ErrorCode::malformed, "forwarded command"});
     return;
   }
@@ -361,14 +361,20 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::Reached reached) {
     codec::ResultWriter results(run.results);
     carry_out(operation, {.dot = {}, .now_ms = context_.wall_ms()}, run.record, results);
   }
-  if (std::ranges::all_of(run.quorum.seats(), [&run](const Seat& seat) {
-        return seat.answer != Answer::given || seat.hash == run.kept.hash;
-      })) {
+  const bool are_equal = std::ranges::all_of(run.quorum.seats(), [&run](const Seat& seat) {
+    return seat.answer != Answer::given || seat.hash == run.kept.hash;
+  });
+  // Equal copies may still lack what the answer tells: that the deadline has passed, or on their
+  // disks what a write has read.
+  const bool tells_more =
+      is_of_session(run.request.level) && (note_expiry(run.record, context_.wall_ms()) ||
+                                           (may_write(run.request) && run.record != Record()));
+  if (are_equal && !tells_more) {
     succeed(at, reached);
     return;
   }
   // Else the next read, of other copies, could miss what this one has shown.
-  ++context_.counters.read_repairs;
+  context_.counters.read_repairs += are_equal ? 0 : 1;
   run.kept.bytes = encode(run.record);
   run.phase = Phase::repairing;
   begin_storing(at, keyspace);

@@ -128,9 +128,18 @@ base::Status answer_repair(Context& context, const Keyspace& keyspace, model::No
     return answer_records(context, from, request);
   }
   const MerkleTree& tree = context.shelf.stored().tree(keyspace.id());
-  const std::string hashes = request.kind == Kind::roots ? roots_asked_for(tree, request)
-                                                         : children_asked_for(tree, request);
-  context.answer(from, 0, {.id = request.id, .body = hashes});
+  if (request.kind == Kind::children) {
+    context.answer(from, 0, {.id = request.id, .body = children_asked_for(tree, request)});
+    return {};
+  }
+  // Every member asks for the roots now and then: the clock needs no message of its own.
+  std::string last_stamp;
+  base::Writer(last_stamp).u64(keyspace.writer.last);
+  context.answer(from, 0,
+                 {.id = request.id,
+                  .number = static_cast<std::uint64_t>(context.wall_ms()),
+                  .key = last_stamp,
+                  .body = roots_asked_for(tree, request)});
   return {};
 }
 

@@ -217,6 +217,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
   const Promises promises = promises_of(keyspace, fewest_voters);
   view["promises"] = {{"write", promises.write},
                       {"read", promises.read},
+                      {"session", promise_to_sessions(keyspace)},
                       {"loss", promises.loss},
                       {"outage", promises.outage}};
   view["bytes"] = bytes;

@@ -2,6 +2,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 
 namespace ostraka::node {
 namespace {
@@ -43,18 +44,33 @@ constexpr LeaderlessCounter kLeaderlessCounters[] = {
 
 struct LeaderlessGauge {
   base::MetricFamily family;
-  double (*value)(const KeyspaceStatus&);
+  std::optional<double> (*value)(const KeyspaceStatus&);  // none: not of this keyspace
 };
 constexpr LeaderlessGauge kLeaderlessGauges[] = {
     {{"ostraka_leaderless_unrepaired_seconds",
       "This node has all that the other owners had so long ago"},
      [](const KeyspaceStatus& each) {
-       return static_cast<double>(each.unrepaired.as_milliseconds()) / 1000;
+       return std::optional(static_cast<double>(each.unrepaired.as_milliseconds()) / 1000);
      }},
     {{"ostraka_leaderless_stray_partitions", "Partitions of other owners that have records here"},
-     [](const KeyspaceStatus& each) { return static_cast<double>(each.partitions_with_strays); }},
+     [](const KeyspaceStatus& each) {
+       return std::optional(static_cast<double>(each.partitions_with_strays));
+     }},
     {{"ostraka_leaderless_ring_changing", "1 while nodes enter or leave the ring"},
-     [](const KeyspaceStatus& each) { return each.is_changing ? 1.0 : 0.0; }}};
+     [](const KeyspaceStatus& each) { return std::optional(each.is_changing ? 1.0 : 0.0); }},
+    {{"ostraka_leaderless_loss_window_seconds",
+      "A write can lose to one that it has not seen and that was made so long before it"},
+     [](const KeyspaceStatus& each) {
+       return each.loss_window.has_value()
+                  ? std::optional(static_cast<double>(each.loss_window->ms) / 1000)
+                  : std::nullopt;
+     }},
+    {{"ostraka_leaderless_unmeasured_clocks", "Members whose clocks were not read lately for that"},
+     [](const KeyspaceStatus& each) {
+       return each.loss_window.has_value()
+                  ? std::optional(static_cast<double>(each.loss_window->unmeasured.size()))
+                  : std::nullopt;
+     }}};
 
 }  // namespace
 
@@ -68,9 +84,10 @@ void add_leaderless_metrics(const leaderless::Status& status, const router::Shar
   }
   for (const LeaderlessGauge& gauge : kLeaderlessGauges) {
     for (const KeyspaceStatus& keyspace : status.keyspaces) {
-      if (const model::KeyspaceRecord* const record = names.keyspace(keyspace.id)) {
-        out.gauge(gauge.family, gauge.value(keyspace),
-                  std::array{base::MetricLabel{"keyspace", record->name}});
+      const model::KeyspaceRecord* const record = names.keyspace(keyspace.id);
+      const std::optional<double> value = gauge.value(keyspace);
+      if (record != nullptr && value.has_value()) {
+        out.gauge(gauge.family, *value, std::array{base::MetricLabel{"keyspace", record->name}});
       }
     }
   }

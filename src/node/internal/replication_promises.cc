@@ -118,6 +118,24 @@ Promises promises_of_quorums(int copies, const model::Replication& chosen) {
 
 }  // namespace
 
+std::string promise_to_sessions(const model::KeyspaceRecord& keyspace) {
+  const model::Replication& chosen = keyspace.replication;
+  const std::string promise =
+      "its own writes, nothing older than it has seen, and no write of a session without what "
+      "that one had written or seen before";
+  if (chosen.kind == model::ReplicationKind::leaderless) {
+    const int majority = keyspace.replicas / 2 + 1;
+    return fmt::format(
+        "{}; for that its reads wait for {} and its writes for {} of {}, without stand-ins, or "
+        "fail",
+        promise, std::max<int>(majority, chosen.read_quorum),
+        std::max<int>(majority, chosen.write_quorum), copies_in_words(keyspace.replicas));
+  }
+  const bool may_lose = chosen.kind == model::ReplicationKind::primary_backup &&
+                        chosen.mode == model::BackupMode::performance;
+  return promise + ", also after READONLY" + (may_lose ? "; but not what a takeover has lost" : "");
+}
+
 Promises promises_of(const model::KeyspaceRecord& keyspace) {
   switch (keyspace.replication.kind) {
     case model::ReplicationKind::primary_backup:

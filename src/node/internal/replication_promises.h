@@ -20,5 +20,7 @@ struct Promises {
 [[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace);
 // Of one in shards, of which one has no more than so many voters.
 [[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace, int voters);
+// What a client gets after OSTRAKA.SESSION.
+[[nodiscard]] std::string promise_to_sessions(const model::KeyspaceRecord& keyspace);
 
 }  // namespace ostraka::node

@@ -1,5 +1,7 @@
 #include "node/internal/ring_keeper.h"
 
+#include "leaderless/owners.h"
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -195,6 +197,15 @@ void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
   view["ring"] = {{"epoch", ring->layout.epoch},
                   {"changing", ring->layout.is_changing()},
                   {"nodes", std::move(nodes)}};
+  if (const auto window = parts_.service.loss_window(keyspace.id); window.has_value()) {
+    std::vector<std::string> unmeasured;
+    for (const model::Member& member : parts_.store.members()) {
+      if (leaderless::is_among(window->unmeasured, member.id)) {
+        unmeasured.push_back(member.name);
+      }
+    }
+    view["loss_window"] = {{"ms", window->ms}, {"unmeasured", unmeasured}};
+  }
 }
 
 // A node's part of a keyspace counts as one copy: it is drained when it has none.

@@ -23,6 +23,14 @@ SessionWorkload::SessionWorkload(World& world, SessionOptions options)
 }
 
 void SessionWorkload::start() {
+  for (const std::uint32_t number : options_.databases) {
+    is_leaderless_.push_back(std::ranges::any_of(world_.names(), [&](const std::string& name) {
+      node::Node* const node = world_.machine(name).node();
+      return node != nullptr && node->router() != nullptr &&
+             node->router()->database(number).value_or(router::Database()).partition ==
+                 model::Partition::ring;
+    }));
+  }
   for (std::size_t user = 0; user < users_.size(); ++user) {
     request(user);
   }
@@ -57,10 +65,14 @@ void SessionWorkload::request(std::size_t user) {
     if (prng_.chance(1, 3)) {
       client.reconnect();
     }
+    if (options_.outsider_one_in != 0 && prng_.chance(1, options_.outsider_one_in)) {
+      write_as_outsider(user, database);
+      return;
+    }
     client.send({"READONLY", prng_.chance(1, 4) ? "5000" : "ANY"}, [](const Reply&) {});
     client.send({"OSTRAKA.SESSION", "SET", as_presented(users_[user].token)}, [](const Reply&) {});
     const std::uint64_t key = prng_.below(options_.keys);
-    if (prng_.chance(1, 6)) {
+    if (prng_.chance(1, 6) && !is_leaderless_[database]) {
       issue(user, database, prng_.chance(1, 2), {key, (key + options_.keys / 2) % options_.keys});
     } else {
       // Only commands with a common key keep their order in a pipeline.
@@ -68,9 +80,9 @@ void SessionWorkload::request(std::size_t user) {
         issue(user, database, prng_.chance(1, 6), {key});
       }
     }
-    client.send({"OSTRAKA.LAST"}, [this](const Reply& reply) {
+    client.send({"OSTRAKA.LAST"}, [this, database](const Reply& reply) {
       if (std::ranges::find(reply.items, "session") != reply.items.end()) {
-        world_.mark("session_read_at_copy");
+        world_.mark(is_leaderless_[database] ? "session_at_majority" : "session_read_at_copy");
       }
     });
     client.send({"OSTRAKA.SESSION", "GET"}, [this, user](const Reply& reply) {
@@ -80,6 +92,33 @@ void SessionWorkload::request(std::size_t user) {
   });
 }
 
+// Its answer promises nothing to sessions, so for them its outcome stays unknown.
+void SessionWorkload::write_as_outsider(std::size_t user, std::size_t database) {
+  const std::string name = key_of_its_own(std::to_string(prng_.below(options_.keys)));
+  const check::ValueId value = record(users_.size() + 1, database, true, name);
+  Client& client = *users_[user].connections[database];
+  client.send({"OSTRAKA.SESSION", "END"}, [](const Reply&) {});
+  ++open_;
+  client.send({"SET", name, std::to_string(value)}, [this, user](const Reply&) {
+    --open_;
+    request(user);
+  });
+}
+
+check::ValueId SessionWorkload::record(std::size_t process, std::size_t database, bool writes,
+                                       const std::string& name) {
+  const auto value = static_cast<check::ValueId>(history_.size() + 1);
+  history_.push_back({.process = process,
+                      .function = writes ? check::Function::write : check::Function::read,
+                      .key = fmt::format("{}/{}", options_.databases[database], name),
+                      .argument = writes ? value : check::kAbsent,
+                      .unknown = true,
+                      .call_time = world_.now().as_nanoseconds(),
+                      .line = history_.size()});
+  failed_.push_back(false);
+  return value;
+}
+
 void SessionWorkload::issue(std::size_t user, std::size_t database, bool writes,
                             const std::vector<std::uint64_t>& keys) {
   std::vector<std::string> command{std::string(keys.size() > 1 ? "M" : "") +
@@ -87,15 +126,7 @@ void SessionWorkload::issue(std::size_t user, std::size_t database, bool writes,
   const std::size_t first = history_.size();
   for (const std::uint64_t key : keys) {
     const std::string name = key_of_its_own(std::to_string(key));
-    const auto value = static_cast<check::ValueId>(history_.size() + 1);
-    history_.push_back({.process = user + 1,
-                        .function = writes ? check::Function::write : check::Function::read,
-                        .key = fmt::format("{}/{}", options_.databases[database], name),
-                        .argument = writes ? value : check::kAbsent,
-                        .unknown = true,
-                        .call_time = world_.now().as_nanoseconds(),
-                        .line = history_.size()});
-    failed_.push_back(false);
+    const check::ValueId value = record(user + 1, database, writes, name);
     command.push_back(name);
     if (writes) {
       command.push_back(std::to_string(value));
@@ -110,6 +141,9 @@ void SessionWorkload::issue(std::size_t user, std::size_t database, bool writes,
 void SessionWorkload::finish(std::size_t first, std::size_t count, const Reply& reply) {
   --open_;
   world_.scheduler().mix(first);
+  if (reply.text.contains("a session needs")) {
+    world_.mark("session_without_majority");
+  }
   for (std::size_t i = 0; i < count; ++i) {
     check::Operation& operation = history_[first + i];
     failed_[first + i] = reply.outcome == Outcome::failed;
@@ -127,6 +161,27 @@ void SessionWorkload::finish(std::size_t first, std::size_t count, const Reply& 
   }
 }
 
+// Of each node's own copy, where it has one.
+void SessionWorkload::read_final_state() {
+  for (const std::string& node : world_.names()) {
+    for (std::size_t database = 0; database < options_.databases.size(); ++database) {
+      Client& client = *final_readers_.emplace_back(std::make_unique<Client>(
+          world_, fmt::format("final.{}.{}", node, database), prng_.next()));
+      client.use_database(options_.databases[database]);
+      client.prefer(node);
+      client.send({"READONLY", "ANY"}, [](const Reply&) {});
+      for (std::uint32_t key = 0; key < options_.keys; ++key) {
+        const std::string name = key_of_its_own(std::to_string(key));
+        const std::size_t at = history_.size();
+        record(users_.size() + 1, database, false, name);
+        history_[at].is_final = true;
+        ++open_;
+        client.send({"GET", name}, [this, at](const Reply& reply) { finish(at, 1, reply); });
+      }
+    }
+  }
+}
+
 std::string SessionWorkload::judge() {
   std::vector<check::Operation> judged;
   for (std::size_t i = 0; i < history_.size(); ++i) {
@@ -139,7 +194,7 @@ std::string SessionWorkload::judge() {
   for (const SessionLevel level :
        {SessionLevel::read_your_writes, SessionLevel::monotonic_reads,
         SessionLevel::monotonic_writes, SessionLevel::writes_follow_reads, SessionLevel::causal,
-        SessionLevel::sequential}) {
+        SessionLevel::sequential, SessionLevel::eventual}) {
     const auto report = check::check_sessions(level, judged, {.steps_max = 200'000'000});
     if (!report.has_value()) {
       return "E2: " + report.error().context;

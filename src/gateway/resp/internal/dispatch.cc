@@ -198,9 +198,6 @@ std::string Connection::refusal_of_shards(const CommandSpec& spec, Arguments wor
     return {};
   }
   std::string refusal = missing_database(server_, client_.database);
-  if (refusal.empty() && client_.has_session()) [[unlikely]] {
-    refusal = refusal_in_session(server_, client_.database);
-  }
   // Queued commands are looked at together by EXEC; clients of Redis Cluster expect it at once.
   if (refusal.empty() && !spans_shards(server_) &&
       (!client_.transaction.active || server_.options.cluster != nullptr)) {

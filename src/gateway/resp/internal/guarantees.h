@@ -35,7 +35,7 @@ struct LastCommand {
   CommandId id = CommandId::get;
   bool read_only = false;
   router::ConsistencyKind kind = router::ConsistencyKind::linearizable;
-  bool is_in_session = false;   // a copy has answered that had all that the session had seen
+  bool is_in_session = false;   // copies have answered that had all that the session had seen
   bool is_of_snapshot = false;  // the commit of a transaction that has read one
   std::optional<base::Certainty> failure = {};
   base::Duration max_staleness = {};

@@ -74,6 +74,13 @@ std::string refusal_of_leaderless(const ServerContext& server, const ClientState
     return fmt::format("ERR '{}' with {} is refused in a leaderless keyspace: it needs agreement",
                        spec.name, condition);
   }
+  if (client.has_session() &&
+      (spec.id == CommandId::scan || spec.id == CommandId::keys || spec.id == CommandId::dbsize)) {
+    return fmt::format(
+        "ERR '{}' reads one copy of a leaderless keyspace, which may lack what the session has "
+        "seen: OSTRAKA.SESSION END, or use another connection",
+        spec.name);
+  }
   if (client.tracking != nullptr) {
     return "ERR CLIENT TRACKING does not work in a leaderless keyspace: no node sees every write";
   }

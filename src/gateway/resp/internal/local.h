@@ -34,8 +34,6 @@ void answer_readwrite(LocalContext& context, Arguments words, codec::RespWriter&
 void answer_unwatch(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_session(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_last(LocalContext& context, Arguments words, codec::RespWriter& reply);
-// The error reply when a session cannot keep its guarantees there; else empty.
-[[nodiscard]] std::string refusal_in_session(ServerContext& server, const ChosenDatabase& database);
 // A call of a client with a session has ended.
 void follow_session(ServerContext& server, ClientState& client, const router::Call& call,
                     const base::Result<base::ByteView>& results);

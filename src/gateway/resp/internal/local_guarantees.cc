@@ -131,7 +131,7 @@ struct LastPromise {
 LastPromise promise_of_last(const LastCommand& last, const model::Replication& replication) {
   if (replication.kind == model::ReplicationKind::leaderless) {
     return {.quorum = last.reached.stand_ins > 0 ? "sloppy" : "owners",
-            .consistency = "eventual",
+            .consistency = last.is_in_session ? "session" : "eventual",
             .staleness = std::nullopt};
   }
   if (!last.read_only || last.kind == ConsistencyKind::linearizable) {
@@ -149,22 +149,13 @@ LastPromise promise_of_last(const LastCommand& last, const model::Replication& r
 
 }  // namespace
 
-std::string refusal_in_session(ServerContext& server, const ChosenDatabase& database) {
-  const std::optional<model::Replication> replication =
-      server.info.replication_of(database.keyspace);
-  return replication.has_value() && replication->kind == model::ReplicationKind::leaderless
-             ? "ERR a session guarantees nothing in a leaderless keyspace: OSTRAKA.SESSION END, or "
-               "use another connection"
-             : "";
-}
-
 void follow_session(ServerContext& server, ClientState& client, const router::Call& call,
                     const base::Result<base::ByteView>& results) {
   bool read_only = call.read_only;
   if (&call == client.last.call) {
     read_only = client.last.read_only;
     client.last.kind = call.consistency.kind;
-    client.last.is_in_session = call.consistency.is_marked;
+    client.last.is_in_session = call.consistency.is_marked || call.reached != router::Reached();
   }
   // What has certainly not happened leaves the session where a copy without a leader can serve it.
   const bool is_nothing =
