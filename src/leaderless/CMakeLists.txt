@@ -21,6 +21,7 @@ ostraka_module(
     internal/stored_state.cc
     key_commands.cc
     layout.cc
+    member_clocks.cc
     merkle_tree.cc
     messages.cc
     owners.cc
@@ -34,6 +35,7 @@ ostraka_module(
     key_commands.h
     layout.h
     liveness.h
+    member_clocks.h
     merkle_tree.h
     messages.h
     owners.h
@@ -65,6 +67,7 @@ ostraka_module(
     gathered_page_test.cc
     kept_cache_test.cc
     key_commands_test.cc
+    member_clocks_test.cc
     owners_test.cc
     quorum_test.cc
     record_test.cc
