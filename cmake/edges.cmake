@@ -42,6 +42,7 @@ ostraka_edges(protocol/core 1a base model)
 ostraka_edges(protocol/quorum 1a base model)
 ostraka_edges(protocol/clock 1a base)
 ostraka_edges(protocol/ring 1a base model)
+ostraka_edges(protocol/swim 1a base model)
 ostraka_edges(port 1a base model protocol/core)
 # The harness of the engines' tests; a TEST_DEPS, linked by no program
 ostraka_edges(protocol/testing 1b base model protocol/core)
@@ -78,7 +79,8 @@ ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
 
 # Layer 4: routing, client library, gateways
 ostraka_edges(router 4a base model port codec protocol/core replica store peer kv)
-ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring peer router)
+ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
+              router)
 ostraka_edges(client 4a base model port codec)
 ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/memory)
@@ -97,7 +99,7 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
               engine_rocksdb script node)
 ostraka_edges(bench 5b base model port codec net tls)
-ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring
+ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab lab/core)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb net tls file kv backup gateway/resp

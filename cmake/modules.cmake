@@ -9,7 +9,7 @@ set_property(GLOBAL PROPERTY OSTRAKA_MANIFEST "")
 # the others that takes longer than it saves.
 set(OSTRAKA_HOT
     base codec engine_memory engine_rocksdb kv lab/core sim_ports wal protocol/core
-    protocol/multi_paxos protocol/quorum protocol/raft protocol/testing protocol/zab)
+    protocol/multi_paxos protocol/quorum protocol/raft protocol/swim protocol/testing protocol/zab)
 
 # The largest batch of sources that are compiled as one file. Each batch costs about two seconds for
 # its headers; with larger ones a processor waits for another at the end of a build.
