@@ -3,10 +3,10 @@ ostraka_module(
   LAYER 4a
   SOURCES
     internal/anti_entropy.cc
-    internal/beats.cc
     internal/client_session.cc
     internal/context.cc
     internal/coordinator.cc
+    internal/gossip.cc
     internal/hand_off.cc
     internal/journal.cc
     internal/key_walk.cc
@@ -23,8 +23,10 @@ ostraka_module(
     owners.cc
     quorum.cc
     record.cc
+    report.cc
     service.cc
   HEADERS
+    calm.h
     environment.h
     key_commands.h
     layout.h
@@ -34,13 +36,14 @@ ostraka_module(
     owners.h
     quorum.h
     record.h
+    report.h
     service.h
   INTERNAL_HEADERS
     internal/anti_entropy.h
-    internal/beats.h
     internal/client_session.h
     internal/context.h
     internal/coordinator.h
+    internal/gossip.h
     internal/hand_off.h
     internal/journal.h
     internal/key_walk.h
@@ -51,10 +54,12 @@ ostraka_module(
     internal/shelf.h
     internal/stored_state.h
     internal/sync_watch.h
-  DEPS base model port codec protocol/core protocol/ring peer router
+  DEPS base model port codec protocol/core protocol/ring protocol/swim peer router
   EXTERNAL fmt::fmt
   TESTS
+    calm_test.cc
     key_commands_test.cc
+    liveness_test.cc
     owners_test.cc
     quorum_test.cc
     record_test.cc

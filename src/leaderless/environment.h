@@ -49,6 +49,7 @@ struct Environment {
   Host& host;
   model::NodeId self;
   std::uint64_t seed = 0;  // another one for each start
+  model::ClusterId cluster = {};
 };
 
 struct Options {

@@ -9,6 +9,7 @@
 #include "leaderless/merkle_tree.h"
 #include "leaderless/messages.h"
 #include "leaderless/record.h"
+#include "leaderless/report.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -45,6 +46,10 @@ void try_frame(base::ByteView input) {
     Message same;
     OSTRAKA_ASSERT(take_message(in, same) && same == message, "a message comes back");
     static_cast<void>(pairs_in(message.body));
+    const Reports reports = reports_in(message.body);
+    OSTRAKA_ASSERT(reports_in(encode(reports)) == reports, "reports come back");
+    const Testimony testimony = testimony_in(message.body);
+    OSTRAKA_ASSERT(testimony_in(encode(testimony)) == testimony, "a testimony comes back");
   }
 }
 

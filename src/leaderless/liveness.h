@@ -1,52 +1,70 @@
-// Which nodes are worth asking: those with a connection on which both sides have heard each other
-// lately. A wrong judgement costs time or a sloppy quorum, never a write.
+// Which nodes are worth asking: those with a connection that have not left this node without an
+// answer for long. What others say of a node only makes this one look for itself. A wrong judgement
+// costs time or a sloppy quorum, never a write.
 //
-// Silence is counted in beats of this node, so its own pause makes nobody look dead.
-// Threads: a value.
+// Silence is counted in looks of this node, twenty a second, so its own pause makes nobody look
+// dead. Threads: a value.
 #pragma once
 
 #include "model/ids.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <map>
+#include <vector>
 
 namespace ostraka::leaderless {
 
 class Liveness {
  public:
-  static constexpr unsigned kSilentBeats = 8;
+  static constexpr unsigned kLooksOfDoubt = 4;
+  static constexpr unsigned kSilentLooksMax = 16;
 
   explicit Liveness(model::NodeId self) : self_(self) {}
 
   void on_connection(model::NodeId node, bool is_up) { peers_[node] = {.is_connected = is_up}; }
-  void on_heard(model::NodeId node) { peers_[node].silent_beats = 0; }
-  void on_told(model::NodeId node, bool hears_us) { peers_[node].hears_us = hears_us; }
-  void on_own_beat() {
-    for (auto& [node, peer] : peers_) {
-      peer.silent_beats += peer.silent_beats <= kSilentBeats ? 1 : 0;
-    }
+  void on_asked(model::NodeId node) { ++peers_[node].owed; }
+  void on_answered(model::NodeId node) {
+    Peer& peer = peers_[node];
+    peer.owed -= peer.owed > 0 ? 1 : 0;
+    peer.silent_looks = 0;
   }
-  // Nobody beats from now on.
-  void forget_beats() {
+  // It has answered a ping: what it owes beside was lost, or waits for its disk.
+  void on_ack(model::NodeId node) { on_connection(node, peers_[node].is_connected); }
+  // Somebody has waited for it in vain already.
+  void on_suspected(model::NodeId node) {
+    Peer& peer = peers_[node];
+    ++peer.owed;
+    peer.silent_looks = std::max<std::uint64_t>(peer.silent_looks, kLooksOfDoubt - 1);
+  }
+  // Who is to be pinged now: silence may be a disk that is slow, or a message that was lost.
+  [[nodiscard]] std::vector<model::NodeId> look() {
+    std::vector<model::NodeId> doubted;
+    for (auto& [node, peer] : peers_) {
+      if (peer.is_connected && peer.owed > 0 && ++peer.silent_looks % kLooksOfDoubt == 0) {
+        doubted.push_back(node);
+      }
+    }
+    return doubted;
+  }
+  // Nobody answers from now on.
+  void forget_silence() {
     for (auto& [node, peer] : peers_) {
       peer = {.is_connected = peer.is_connected};
     }
   }
 
-  [[nodiscard]] bool hears(model::NodeId node) const {
-    const auto peer = peers_.find(node);
-    return peer != peers_.end() && peer->second.silent_beats <= kSilentBeats;
-  }
   [[nodiscard]] bool is_live(model::NodeId node) const {
     const auto peer = peers_.find(node);
     return node == self_ || (peer != peers_.end() && peer->second.is_connected &&
-                             peer->second.hears_us && peer->second.silent_beats <= kSilentBeats);
+                             peer->second.silent_looks <= kSilentLooksMax);
   }
 
  private:
   struct Peer {
     bool is_connected = false;
-    bool hears_us = true;
-    unsigned silent_beats = 0;
+    std::uint64_t owed = 0;          // answers
+    std::uint64_t silent_looks = 0;  // while it owes any
   };
 
   model::NodeId self_;

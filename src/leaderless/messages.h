@@ -19,8 +19,9 @@ enum class Kind : std::uint8_t {
   done = 1,     // answers
   refused = 2,  // number = error, body = its context
   define = 3,   // body = Definition
-  beat = 4,     // number = kBeatHears, body = the sender's wall clock
-  report = 5,   // number = kReport*
+  gossip = 4,   // body = a packet of SWIM
+  // behind an ack: number = its stamp, body = Testimony
+  testimony = 5,
   forward = 6,  // number = level + 256 * ms left, body = a command of one operation
   // key, number = hash that the asker has -> number = own hash, body = the record if it differs
   read = 7,
@@ -35,11 +36,6 @@ enum class Kind : std::uint8_t {
   // -> body = pairs of the other records, number = leaves that are done, key = where to go on
   records = 15,
 };
-
-inline constexpr std::uint64_t kBeatHears = 1;  // the sender hears the receiver
-inline constexpr std::uint64_t kReportFilled = 1;
-inline constexpr std::uint64_t kReportStrays = 2;  // it has records of partitions of others
-inline constexpr std::uint64_t kReportListed = 4;  // its clients can choose the keyspace
 
 struct Message {
   Kind kind = Kind::done;

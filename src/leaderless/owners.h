@@ -34,6 +34,8 @@ class Owners {
   [[nodiscard]] bool has(std::uint32_t partition, model::NodeId node) const {
     return is_among(now(partition), node) || is_among(next(partition), node);
   }
+  // It is on the ring as that will be.
+  [[nodiscard]] bool stays(model::NodeId node) const { return ring_.weights().contains(node); }
   // Both of these, each once.
   [[nodiscard]] std::vector<model::NodeId> all(std::uint32_t partition) const;
   // Every node of the ring, in the order in which they stand in for owners.

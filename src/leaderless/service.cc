@@ -1,10 +1,10 @@
 #include "leaderless/service.h"
 
 #include "leaderless/internal/anti_entropy.h"
-#include "leaderless/internal/beats.h"
 #include "leaderless/internal/client_session.h"
 #include "leaderless/internal/context.h"
 #include "leaderless/internal/coordinator.h"
+#include "leaderless/internal/gossip.h"
 #include "leaderless/internal/hand_off.h"
 #include "leaderless/internal/reaper.h"
 #include "leaderless/internal/responder.h"
@@ -18,7 +18,6 @@ namespace ostraka::leaderless {
 namespace {
 
 constexpr base::Duration kServiceLook = base::Duration::milliseconds(50);
-constexpr unsigned kLooksOfBeat = 2;
 
 }  // namespace
 
@@ -41,6 +40,7 @@ class Service::Impl {
   Coordinator coordinator{context};
   // The directory's word, until the shelf can take it and ever after.
   std::map<model::KeyspaceId, Definition> listed;
+  Gossip gossip{context};
 
  private:
   [[nodiscard]] bool was_dropped(model::KeyspaceId id) const {
@@ -53,7 +53,6 @@ class Service::Impl {
   void on_lost();
   void look();
 
-  Beats beats_{context};
   AntiEntropy anti_entropy_{context};
   HandOff hand_off_{context};
   Reaper reaper_{context};
@@ -64,7 +63,6 @@ class Service::Impl {
   bool must_define_again_ = false;
   bool is_looking_ = false;
   bool is_stopped_ = false;
-  unsigned looks_ = 0;
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> is_turn_end_asked_ = std::make_shared<bool>(false);
 };
@@ -129,10 +127,7 @@ void Service::Impl::adopt(Definition definition) {
     fresh.is_listed = known->is_listed;
     fresh.writer = std::move(known->writer);
   }
-  const Keyspace& keyspace = context.keyspaces.insert_or_assign(id, std::move(fresh)).first->second;
-  for (const model::Member& member : context.environment.host.members()) {
-    beats_.teach(member.id, keyspace);
-  }
+  gossip.on_defined(context.keyspaces.insert_or_assign(id, std::move(fresh)).first->second);
   anti_entropy_.hurry();
   hand_off_.hurry();
   coordinator.on_defined(id);
@@ -143,11 +138,12 @@ void Service::Impl::on_message(model::NodeId from, const Message& message) {
     return;
   }
   if (message.kind == Kind::done || message.kind == Kind::refused) {
+    context.liveness.on_answered(from);
     on_answer(from, message);
-  } else if (message.kind == Kind::beat) {
-    beats_.on_beat(from, message);
-  } else if (message.kind == Kind::report) {
-    beats_.on_report(from, message);
+  } else if (message.kind == Kind::gossip) {
+    gossip.on_packet(from, message);
+  } else if (message.kind == Kind::testimony) {
+    gossip.on_testimony(from, message);
   } else if (message.kind == Kind::define) {
     base::Result<Definition> told = decode_definition(message.body);
     if (told.has_value() && has_restored_ && !was_dropped(told->id)) {
@@ -184,11 +180,7 @@ void Service::Impl::on_answer(model::NodeId from, const Message& answer) {
 }
 
 void Service::Impl::on_connection(model::NodeId node, bool is_up) {
-  context.liveness.on_connection(node, is_up);
-  for (auto& [id, keyspace] : context.keyspaces) {
-    keyspace.reports.erase(node);
-    beats_.teach(node, keyspace);
-  }
+  gossip.on_connection(node, is_up);
   anti_entropy_.hurry();
   hand_off_.hurry();
   coordinator.on_connection(node);
@@ -230,11 +222,7 @@ void Service::Impl::look() {
       context.shelf.define(id, encode(keyspace.definition));
     }
   }
-  if (context.keyspaces.empty()) {
-    context.liveness.forget_beats();
-  } else if (looks_++ % kLooksOfBeat == 0) {
-    beats_.send();
-  }
+  gossip.look();
   coordinator.look();
   anti_entropy_.look();
   hand_off_.look();
@@ -248,6 +236,7 @@ void Service::Impl::look() {
 void Service::Impl::stop() {
   is_stopped_ = true;
   timer_->disarm();
+  gossip.stop();
   anti_entropy_.stop();
   hand_off_.stop();
   coordinator.stop();
@@ -276,7 +265,6 @@ std::unique_ptr<router::Session> Service::open_session() {
 }
 
 void Service::on_frame(model::NodeId from, base::ByteView body) {
-  impl_->context.liveness.on_heard(from);
   base::Reader frame(body);
   for (Message message; take_message(frame, message);) {
     impl_->on_message(from, message);
@@ -287,19 +275,28 @@ void Service::on_connection(model::NodeId node, bool is_up) { impl_->on_connecti
 
 bool Service::is_live(model::NodeId node) const { return impl_->context.liveness.is_live(node); }
 
+std::string_view Service::gossip_of(model::NodeId node) const {
+  const protocol::swim::Swim* const swim = impl_->gossip.swim();
+  const protocol::swim::Rumour* const believed =
+      swim != nullptr ? swim->view().find(node) : nullptr;
+  return believed != nullptr ? name_of(believed->state) : "unknown";
+}
+
 std::optional<NodeState> Service::state_of(model::KeyspaceId keyspace, model::NodeId node) const {
   const Keyspace* const known = impl_->context.find(keyspace);
   if (known == nullptr) {
     return std::nullopt;
   }
   const auto found = known->reports.find(node);
-  if (found == known->reports.end() || impl_->context.now() - found->second.at > kReportsApartMax) {
+  if (found == known->reports.end() || !is_live(node)) {
     return std::nullopt;
   }
-  const Report& report = found->second;
-  return NodeState{.epoch = report.epoch,
-                   .has_strays = (report.flags & kReportStrays) != 0,
-                   .is_listed = (report.flags & kReportListed) != 0};
+  const auto witness = known->witnesses.find(node);
+  return NodeState{.epoch = found->second.epoch,
+                   .has_strays = found->second.has_strays,
+                   .is_listed = found->second.is_listed,
+                   .denies_strays = witness != known->witnesses.end() &&
+                                    witness->second.has_no_strays(impl_->context.now())};
 }
 
 bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const {
@@ -311,7 +308,7 @@ bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const 
   return std::ranges::all_of(layout.nodes(layout.next), [known, epoch](const auto& each) {
     const auto report = known->reports.find(each.first);
     return report != known->reports.end() && report->second.epoch == epoch
-               ? (report->second.flags & kReportFilled) != 0
+               ? report->second.is_filled
                : is_filled(known->definition, known->owners, each.first, {});
   });
 }
@@ -320,6 +317,14 @@ Status Service::status() const {
   const Context& context = impl_->context;
   Status status{.counters = context.counters, .keyspaces = {}};
   status.counters.overwritten = context.shelf.overwritten();
+  if (const protocol::swim::Swim* const swim = impl_->gossip.swim()) {
+    using enum protocol::swim::State;
+    for (const protocol::swim::State state : {alive, suspect, dead}) {
+      status.members[name_of(state)] = swim->view().members_in(state).size();
+    }
+    ++status.members[name_of(alive)];  // this one
+    status.probe_slowdown = swim->slowdown();
+  }
   for (const auto& [id, keyspace] : context.keyspaces) {
     base::Instant oldest = context.now();
     for (const model::Member& member : context.environment.host.members()) {

@@ -15,20 +15,24 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::leaderless {
 
-// Each costs every node a tree of up to 2 MiB, and a message with each beat.
+// Each costs every node a tree of up to 2 MiB, and a message with each ack.
 inline constexpr std::size_t kKeyspacesMax = 64;
 
-// What a node has lately said of a keyspace.
+// What gossip says of a node and a keyspace.
 struct NodeState {
   std::uint64_t epoch = 0;
   bool has_strays = false;
   bool is_listed = false;  // its clients can choose the keyspace
+  // No gossip: asked within the last second, it had none, and the same epoch as this node.
+  bool denies_strays = false;
 };
 
 struct KeyspaceStatus {
@@ -43,6 +47,8 @@ struct KeyspaceStatus {
 struct Status {
   Counters counters;
   std::vector<KeyspaceStatus> keyspaces;
+  std::map<std::string_view, std::size_t> members = {};  // by what gossip_of() says
+  unsigned probe_slowdown = 0;  // above 0: this node misses answers of several others
 };
 
 class Service final : public router::KeyspaceServer {
@@ -64,8 +70,11 @@ class Service final : public router::KeyspaceServer {
   void on_frame(model::NodeId from, base::ByteView body);
   void on_connection(model::NodeId node, bool is_up);
 
+  // It answers this node.
   [[nodiscard]] bool is_live(model::NodeId node) const;
-  // None when it has not said anything of the keyspace lately.
+  // "alive", "suspect" or "dead", by what all members have found; else "unknown".
+  [[nodiscard]] std::string_view gossip_of(model::NodeId node) const;
+  // None when it is not live, or has not said anything of the keyspace.
   [[nodiscard]] std::optional<NodeState> state_of(model::KeyspaceId keyspace,
                                                   model::NodeId node) const;
   // Whether every node has said that it has what it is to own when this change is over.

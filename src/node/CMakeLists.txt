@@ -172,6 +172,7 @@ ostraka_module(
     keyspaces_world_test.h
     leaderless_test.cc
     leaderless_members_test.cc
+    leaderless_gossip_test.cc
     leaderless_world_test.h
     limits_test.cc
     load_samples_test.cc

@@ -160,7 +160,7 @@ int KeyspaceChanges::run() {
   if (cell(answer, "partition") == "ring") {
     fmt::print("\n");
     print_table(answer.value("ring", Json::object()).value("nodes", Json::array()),
-                {"node", "place", "weight", "answers", "hands_off"});
+                {"node", "place", "weight", "gossip", "answers", "hands_off"});
     fmt::print("\n");
     print_troubles(answer);
     return code;

@@ -22,6 +22,7 @@ set(protocols
     paxos_commit
     gossip
     reconciliation
+    swim
     hash_ring
     byzantine_generals)
 
@@ -97,6 +98,8 @@ ostraka_module(
     reconciliation/node.cc
     reconciliation/reconciliation.cc
     reconciliation/store.cc
+    swim/member.cc
+    swim/swim.cc
     three_phase_commit/participant.cc
     three_phase_commit/party.cc
     three_phase_commit/three_phase_commit.cc
@@ -150,6 +153,8 @@ ostraka_module(
     reconciliation/node.h
     reconciliation/reconciliation.h
     reconciliation/store.h
+    swim/member.h
+    swim/swim.h
     three_phase_commit/roles.h
     three_phase_commit/three_phase_commit.h
     total_order/member.h
@@ -162,7 +167,7 @@ ostraka_module(
     version_vectors/version_vectors.h
     zab/zab.h
   DEPS base model protocol/core protocol/clock protocol/multi_paxos protocol/raft protocol/ring
-       protocol/zab lab/core
+       protocol/swim protocol/zab lab/core
   EXTERNAL fmt::fmt
   TESTS
     atomic_commit_test.cc
@@ -177,6 +182,7 @@ ostraka_module(
     hostile_network_test.cc
     lamport_test.cc
     reconciliation_test.cc
+    swim_test.cc
   TEST_DEPS lab/testing
   TEST_DATA testdata)
 target_sources(ostraka_lab_protocols PRIVATE ${generated})

@@ -40,6 +40,9 @@ Keyspace* Context::behind(model::KeyspaceId id) {
 void Context::send(model::NodeId to, const Keyspace& keyspace, Message message) {
   message.keyspace = keyspace.id();
   message.epoch = keyspace.epoch();
+  if (message.id != 0) {
+    liveness.on_asked(to);
+  }
   outbox.send(to, message);
 }
 
@@ -73,16 +76,31 @@ Dot Context::next_dot(const Keyspace& keyspace, std::uint32_t partition,
           .actor = own == keyspace.writer.actors.end() ? actor : own->second};
 }
 
-bool Context::is_calm(const Keyspace& keyspace) const {
-  const base::Instant at = now();
+std::optional<base::Instant> Context::calm_until(const Keyspace& keyspace) const {
   const std::vector<model::Member>& members = environment.host.members();
-  const auto is_calm_there = [&](const model::Member& member) {
-    const auto report = keyspace.reports.find(member.id);
-    return report != keyspace.reports.end() && at - report->second.at <= kReportsApartMax &&
-           report->second.calm_since <= at - options.grace;
-  };
-  return !keyspace.definition.layout.is_changing() && !members.empty() &&
-         std::ranges::all_of(members, is_calm_there);
+  if (keyspace.definition.layout.is_changing() || members.empty()) {
+    return std::nullopt;
+  }
+  base::Instant since = started_at;
+  base::Instant until = now();
+  for (const model::Member& member : members) {
+    const auto witness = keyspace.witnesses.find(member.id);
+    if (witness == keyspace.witnesses.end()) {
+      return std::nullopt;
+    }
+    since = std::max(since, witness->second.since());
+    until = std::min(until, witness->second.until());
+  }
+  return since <= until - options.grace ? std::optional(until) : std::nullopt;
+}
+
+bool Context::is_calm(const Keyspace& keyspace) const {
+  const std::optional<base::Instant> until = calm_until(keyspace);
+  // The other half of the age is for clocks that differ.
+  const base::Duration lately = std::max(options.actor_age / 2 - options.grace, kAwayMax);
+  const auto is_live = [this](const model::Member& member) { return liveness.is_live(member.id); };
+  return until.has_value() && now() - *until <= lately &&
+         std::ranges::all_of(environment.host.members(), is_live);
 }
 
 base::Duration Context::rest_after(std::size_t bytes) const {

@@ -5,6 +5,7 @@
 
 #include "base/prng.h"
 #include "base/time.h"
+#include "leaderless/calm.h"
 #include "leaderless/environment.h"
 #include "leaderless/internal/outbox.h"
 #include "leaderless/internal/shelf.h"
@@ -13,21 +14,14 @@
 #include "leaderless/messages.h"
 #include "leaderless/owners.h"
 #include "leaderless/record.h"
+#include "leaderless/report.h"
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 namespace ostraka::leaderless {
-
-// What a node has last said of a keyspace.
-struct Report {
-  std::uint64_t epoch = 0;
-  std::uint64_t flags = 0;
-  base::Instant at;
-  // It has said all the time since then that it has this epoch and no strays.
-  base::Instant calm_since = base::Instant::never();
-};
 
 // Of one epoch, but for the writer.
 struct Keyspace {
@@ -47,6 +41,10 @@ struct Keyspace {
   std::map<model::NodeId, Report> reports;  // this node's own, too
   // When the last comparison with a node began that has ended.
   std::map<model::NodeId, base::Instant> compared_at;
+  // This node has been running without a stray since then; what the members, and it, have
+  // testified.
+  base::Instant calm_since = base::Instant::never();
+  std::map<model::NodeId, Witness> witnesses;
   base::Instant known_since;
   Ticket taken = 0;  // behind all that these have brought
 };
@@ -80,8 +78,10 @@ struct Context {
   // For the next write to a record of this partition.
   [[nodiscard]] Dot next_dot(const Keyspace& keyspace, std::uint32_t partition,
                              const Record& record) const;
-  // For as long as the grace, every member has been there and has had only what it owns: whatever
-  // was written before is with its owners, and nowhere else.
+  // For the grace up to then, every member has been running and has had only what it owns: whatever
+  // was written before is with its owners, and nowhere else. The latest such time that is known.
+  [[nodiscard]] std::optional<base::Instant> calm_until(const Keyspace& keyspace) const;
+  // That was so lately that it holds for all writes of Options::actor_age ago, and nobody is away.
   [[nodiscard]] bool is_calm(const Keyspace& keyspace) const;
   // How long work in the background rests behind so many bytes.
   [[nodiscard]] base::Duration rest_after(std::size_t bytes) const;
@@ -99,8 +99,6 @@ struct Context {
   base::Instant started_at;
 };
 
-// Longer between two reports: the node was away.
-inline constexpr base::Duration kReportsApartMax = base::Duration::seconds(1);
 // Work in the background that has had no answer begins anew.
 inline constexpr base::Duration kBackgroundPatience = base::Duration::seconds(5);
 

@@ -164,11 +164,18 @@ void Reaper::collect_ripe() {
   if (waiting_.empty() || context_.now() - waiting_.front().at < context_.options.grace) {
     return;
   }
+  const Batch& first = waiting_.front();
+  Keyspace* const keyspace = context_.find(first.keyspace);
+  const bool may_go_on =
+      keyspace != nullptr && keyspace->epoch() == first.epoch && may_reap(*keyspace);
+  if (may_go_on && !collects_early() &&
+      context_.calm_until(*keyspace) < first.at + context_.options.grace) {
+    return;  // somebody has not been asked since the grace ended
+  }
   const Batch batch = std::move(waiting_.front());
   waiting_.pop_front();
   waiting_bytes_ -= batch.bytes;
-  Keyspace* const keyspace = context_.find(batch.keyspace);
-  if (keyspace == nullptr || keyspace->epoch() != batch.epoch || !may_reap(*keyspace)) {
+  if (!may_go_on) {
     return;
   }
   tell_owners(*keyspace, batch, Kind::forget);

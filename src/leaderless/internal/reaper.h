@@ -2,8 +2,8 @@
 // become tombstones. The first owner of a partition sees to it.
 //
 // It asks whether all owners have the very same record durably. Then it waits out the grace, so
-// that what was in flight has arrived, and goes on only when the keyspace is calm: no member is
-// away or has a stray. Threads: one reactor.
+// that what was in flight has arrived, and goes on only when every member has testified that it was
+// running and had no stray for so long. Threads: one reactor.
 #pragma once
 
 #include "base/result.h"

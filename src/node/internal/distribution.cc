@@ -46,7 +46,7 @@ Distribution::Distribution(const Parts& parts)
       shards_(parts.store, reports_, samples_),
       leaderless_host_(parts.store),
       leaderless_({parts.executor, parts.engine, parts.journal, parts.transport, leaderless_host_,
-                   parts.self.node, parts.seed},
+                   parts.self.node, parts.seed, parts.cluster},
                   parts.leaderless),
       router_(parts.executor, shards_, parts.transport, parts.router),
       local_(parts.store),

@@ -61,6 +61,7 @@ class Distribution {
     port::LogStore& journal;
     leaderless::Options leaderless;
     std::uint64_t seed;  // of this start
+    model::ClusterId cluster;
   };
 
   explicit Distribution(const Parts& parts);

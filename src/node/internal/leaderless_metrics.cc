@@ -66,6 +66,12 @@ void add_leaderless_metrics(const leaderless::Status& status, const router::Shar
   for (const LeaderlessCounter& counter : kLeaderlessCounters) {
     out.counter(counter.family, status.counters.*counter.value);
   }
+  for (const auto& [state, count] : status.members) {
+    out.gauge({"ostraka_leaderless_members", "Members that this node holds alive, suspect or dead"},
+              static_cast<double>(count), std::array{base::MetricLabel{"state", state}});
+  }
+  out.gauge({"ostraka_leaderless_probe_slowdown", "Above 0 while this node misses answers"},
+            status.probe_slowdown);
   for (const LeaderlessGauge& gauge : kLeaderlessGauges) {
     for (const KeyspaceStatus& keyspace : status.keyspaces) {
       if (const model::KeyspaceRecord* const record = names.keyspace(keyspace.id)) {

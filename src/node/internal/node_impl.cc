@@ -351,7 +351,8 @@ void Node::Impl::build_parts() {
       .labels = context_.options.labels,
       .journal = *parts.log,
       .leaderless = context_.options.leaderless,
-      .seed = context_.options.seed});
+      .seed = context_.options.seed,
+      .cluster = context_.identity.cluster});
   parts.store->set_sessions(parts.router());
   parts.admin =
       std::make_unique<Admin>(Admin::Parts{.executor = executor,

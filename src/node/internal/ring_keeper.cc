@@ -157,7 +157,7 @@ bool RingKeeper::may_hold(const Candidate& member, const Definition& keyspace) c
     return true;
   }
   const auto state = parts_.service.state_of(keyspace.id, node);
-  return state.has_value() ? state->epoch != layout.epoch || state->has_strays
+  return state.has_value() ? state->epoch != layout.epoch || !state->denies_strays
                            : !member.is_given_up;
 }
 
@@ -189,6 +189,7 @@ void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
     nodes.push_back({{"node", member.name},
                      {"place", place_on_ring(now.contains(member.id), next.contains(member.id))},
                      {"weight", next.contains(member.id) ? next.at(member.id).weight : 0},
+                     {"gossip", parts_.service.gossip_of(member.id)},
                      {"answers", state.has_value()},
                      {"hands_off", state.has_value() && state->has_strays}});
   }

@@ -1,0 +1,84 @@
+// Over which time a member is known to have been calm: running, in one epoch, without a stray. Each
+// member watches itself, and tells who asks for how long that has been so. Nothing here comes
+// second-hand, and an answer that is late proves less, never more: docs/design/0024-membership.md.
+//
+// Threads: values.
+#pragma once
+
+#include "base/time.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+namespace ostraka::leaderless {
+
+// Longer without a look at itself: the member was away.
+inline constexpr base::Duration kAwayMax = base::Duration::seconds(1);
+
+// Whether this node has run without a pause, and its wall clock without a step.
+class Steadiness {
+ public:
+  // Several times a second. False: not since the last look.
+  [[nodiscard]] bool look(base::Instant now, std::int64_t wall_ms) {
+    const std::int64_t offset_ms = wall_ms - (now - base::Instant()).as_milliseconds();
+    const bool has_stepped =
+        std::abs(offset_ms - std::exchange(offset_ms_, offset_ms)) > kAwayMax.as_milliseconds();
+    const bool has_run = has_looked_lately(now);
+    looked_at_ = now;
+    return has_run && !has_stepped;
+  }
+  [[nodiscard]] bool has_looked_lately(base::Instant now) const {
+    return looked_at_.has_value() && now - *looked_at_ <= kAwayMax;
+  }
+
+ private:
+  std::optional<base::Instant> looked_at_;
+  std::int64_t offset_ms_ = 0;
+};
+
+// What one member has answered. Times are those of the node that asked.
+class Witness {
+ public:
+  struct Answer {
+    base::Instant asked;
+    base::Instant answered;
+    std::optional<base::Duration> calm_for;  // by the member's clock; none: it is not
+    bool has_far_clock = false;
+  };
+
+  // In the order in which they were given.
+  void add(const Answer& answer) {
+    if (!answer.calm_for.has_value() || answer.has_far_clock) {
+      since_ = base::Instant::never();
+    } else if (has_run_until(*answer.calm_for, answer.answered)) {
+      since_ = std::max(since_, answer.answered - *answer.calm_for);
+    } else {
+      since_ = answer.answered;
+    }
+    last_ = answer;
+  }
+
+  // It was calm from the one to the other. Never: it is not.
+  [[nodiscard]] base::Instant since() const { return since_; }
+  [[nodiscard]] base::Instant until() const { return last_.asked; }
+  // Whatever its clock is.
+  [[nodiscard]] bool has_no_strays(base::Instant now) const {
+    return last_.calm_for.has_value() && now - last_.asked <= kAwayMax;
+  }
+
+ private:
+  // A machine that was suspended does not know of it, so its own word for the past is not enough:
+  // from one answer to the next its clock has to have run as far as ours.
+  [[nodiscard]] bool has_run_until(base::Duration calm_for, base::Instant answered) const {
+    return since_ != base::Instant::never() && last_.calm_for.has_value() &&
+           calm_for - *last_.calm_for + kAwayMax >= answered - last_.asked;
+  }
+
+  base::Instant since_ = base::Instant::never();
+  Answer last_;
+};
+
+}  // namespace ostraka::leaderless
