@@ -4,11 +4,11 @@ ostraka_module(
   SOURCES
     gathered_page.cc
     internal/anti_entropy.cc
-    internal/beats.cc
     internal/client_session.cc
     internal/context.cc
     internal/coordinator.cc
     internal/gatherer.cc
+    internal/gossip.cc
     internal/hand_off.cc
     internal/journal.cc
     internal/kept_cache.cc
@@ -27,9 +27,11 @@ ostraka_module(
     owners.cc
     quorum.cc
     record.cc
+    report.cc
     service.cc
     written_records.cc
   HEADERS
+    calm.h
     environment.h
     gathered_page.h
     key_commands.h
@@ -41,15 +43,16 @@ ostraka_module(
     owners.h
     quorum.h
     record.h
+    report.h
     service.h
     written_records.h
   INTERNAL_HEADERS
     internal/anti_entropy.h
-    internal/beats.h
     internal/client_session.h
     internal/context.h
     internal/coordinator.h
     internal/gatherer.h
+    internal/gossip.h
     internal/hand_off.h
     internal/journal.h
     internal/kept_cache.h
@@ -61,12 +64,14 @@ ostraka_module(
     internal/shelf.h
     internal/stored_state.h
     internal/sync_watch.h
-  DEPS base model port codec protocol/core protocol/ring peer router
+  DEPS base model port codec protocol/core protocol/ring protocol/swim peer router
   EXTERNAL fmt::fmt
   TESTS
+    calm_test.cc
     gathered_page_test.cc
     kept_cache_test.cc
     key_commands_test.cc
+    liveness_test.cc
     member_clocks_test.cc
     owners_test.cc
     quorum_test.cc

@@ -175,6 +175,7 @@ ostraka_module(
     leaderless_backup_test.cc
     leaderless_test.cc
     leaderless_members_test.cc
+    leaderless_gossip_test.cc
     leaderless_world_test.h
     limits_test.cc
     load_samples_test.cc

@@ -25,6 +25,7 @@ set(protocols
     paxos_commit
     gossip
     reconciliation
+    swim
     hash_ring
     byzantine_generals)
 
@@ -114,6 +115,8 @@ ostraka_module(
     reconciliation/node.cc
     reconciliation/reconciliation.cc
     reconciliation/store.cc
+    swim/member.cc
+    swim/swim.cc
     three_phase_commit/participant.cc
     three_phase_commit/party.cc
     three_phase_commit/three_phase_commit.cc
@@ -180,6 +183,8 @@ ostraka_module(
     reconciliation/node.h
     reconciliation/reconciliation.h
     reconciliation/store.h
+    swim/member.h
+    swim/swim.h
     three_phase_commit/roles.h
     three_phase_commit/three_phase_commit.h
     total_order/member.h
@@ -193,7 +198,7 @@ ostraka_module(
     zab/zab.h
   DEPS base model protocol/core protocol/clock protocol/multi_paxos protocol/raft protocol/ring
        protocol/zab protocol/appointed port codec engine_memory sim_ports peer router leaderless
-       lab/core
+       protocol/swim lab/core
   EXTERNAL fmt::fmt
   TESTS
     appointed_test.cc
@@ -211,6 +216,7 @@ ostraka_module(
     leaderless_test.cc
     reconciliation_test.cc
     story_test.h
+    swim_test.cc
   TEST_DEPS lab/testing
   TEST_DATA testdata)
 target_sources(ostraka_lab_protocols PRIVATE ${generated})
