@@ -1,7 +1,7 @@
 """Users whose requests go to any node with the token of the one before, reading whatever copy is
-there and a leaderless keyspace that waits for one copy, while nodes are paused and killed and shards
-are split and merged: `ostraka check` finds their history sequentially consistent. Also what the
-program says of a keyspace's replication."""
+there and a leaderless keyspace that waits for one copy, while nodes are paused and killed and
+shards are split and merged: `ostraka check` finds their history sequentially consistent. Also what
+the program says of a keyspace's replication."""
 
 import itertools
 import json
