@@ -152,6 +152,24 @@ TEST_F(Leaderless, LargeValuesAreRepairedInPieces) {
   EXPECT_EQ(service(2).status().counters.repair_records, 20U);
 }
 
+TEST_F(Leaderless, RepairKeepsToItsBytesASecond) {
+  constexpr std::uint64_t kRate = 200'000;
+  constexpr std::uint64_t kAnswerBytesMax = 330'000;
+  begin(3);
+  lose_power(2);
+  for (const std::string& line : numbered("SET", 0, 30, " " + std::string(60'000, 'v'))) {
+    ASSERT_EQ(say(0, line), "OK");
+  }
+  Options slow = member();
+  slow.leaderless.repair_bytes_per_second = kRate;
+  start(2, slow);
+  wait(Duration::seconds(4));
+  const std::uint64_t bytes = service(2).status().counters.repair_bytes;
+  EXPECT_GT(bytes, kRate);
+  EXPECT_LE(bytes, 4 * kRate + kAnswerBytesMax);
+  EXPECT_TRUE(converges());
+}
+
 TEST_F(Leaderless, TombstonesWaitForEveryMemberAndGoThenWithWhatHasExpired) {
   begin(3);
   ASSERT_THAT(pipeline(0, numbered("SET", 0, 20, " v")), Each("OK"));
