@@ -56,8 +56,8 @@ TEST_F(LeaderlessGossip, OneSilentCopyCostsNoTimeAndIsSoonPassedOverByAll) {
   const base::Instant cut = scheduler_.now();
   ASSERT_THAT(pipeline(0, numbered("INCR", 0, 20)), Each("1"));
   EXPECT_LT(scheduler_.now() - cut, Duration::milliseconds(50));
-  // Also at nodes that have asked it nothing.
-  wait(Duration::milliseconds(1'500));
+  // Also at nodes that have asked it nothing, and before its connections are given up.
+  wait(Duration::milliseconds(2'500));
   for (std::size_t i = 0; i < 4; ++i) {
     EXPECT_FALSE(service(i).is_live(id_of(4))) << i;
   }

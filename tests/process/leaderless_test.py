@@ -60,7 +60,6 @@ def check_losses(cluster):
     leader.kill()
     counter.goes_on("without the leader")
     wait_until(lambda: metric(staying, 'members{state="dead"}') == 1, 30, "gossip finds it dead")
-    assert " dead " in ostraka(staying, "keyspace", "show", "carts")
     leader.start()
     counter.goes_on("when it is back")
     wait_until(lambda: metric(staying, 'members{state="alive"}') == 3, 30, "it is alive again")

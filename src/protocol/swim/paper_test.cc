@@ -136,16 +136,16 @@ TEST(Swim, AnExchangeOfViewsBringsWhatNoRumourTells) {
 }
 
 TEST(Lifeguard, IndependentConfirmationsShortenASuspicion) {
-  EXPECT_EQ(periods_until_dead({suspected_by(3)}), 30U);
-  EXPECT_EQ(periods_until_dead({suspected_by(3), suspected_by(3)}), 30U);
-  EXPECT_EQ(periods_until_dead({suspected_by(3), suspected_by(4)}), 17U);
-  EXPECT_EQ(periods_until_dead({suspected_by(3), suspected_by(4), suspected_by(5)}), 10U);
+  EXPECT_EQ(periods_until_dead({suspected_by(3)}), 48U);
+  EXPECT_EQ(periods_until_dead({suspected_by(3), suspected_by(3)}), 48U);
+  EXPECT_EQ(periods_until_dead({suspected_by(3), suspected_by(4)}), 28U);
+  EXPECT_EQ(periods_until_dead({suspected_by(3), suspected_by(4), suspected_by(5)}), 16U);
   EXPECT_EQ(
-      periods_until_dead({suspected_by(3), suspected_by(4), suspected_by(5), suspected_by(6)}), 5U);
+      periods_until_dead({suspected_by(3), suspected_by(4), suspected_by(5), suspected_by(6)}), 8U);
 }
 
 TEST(Lifeguard, AnothersVerdictLeavesTheShortestTimeToRefute) {
-  EXPECT_EQ(periods_until_dead({{kOther, 1, State::dead, {NodeId(3)}}}), 5U);
+  EXPECT_EQ(periods_until_dead({{kOther, 1, State::dead, {NodeId(3)}}}), 8U);
 }
 
 TEST(Lifeguard, EveryPacketToASuspectTellsItSo) {

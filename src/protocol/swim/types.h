@@ -76,7 +76,7 @@ struct Options {
   unsigned slowdown_max = 8;
   // A confirmed suspicion lasts so many periods, times log10 of the members if that is more than 1;
   // one that nobody confirms `suspicion_stretch` times as long.
-  unsigned suspicion_periods = 5;
+  unsigned suspicion_periods = 8;
   unsigned suspicion_stretch = 6;
   // A rumour is passed on so many times for each bit of the number of members.
   unsigned retransmissions = 3;
