@@ -253,9 +253,15 @@ class BackupCommand final : public Command {
 
   [[nodiscard]] int refuse_creation(const base::Error& error) const {
     if (error.code == base::ErrorCode::no_quorum) {
+      // A member that is there, and cannot give what it has, is not absent.
+      const char* const way_out =
+          !error.context.contains("away: ")
+              ? "; or with --skip-absent when they are stopped, without what only they have"
+          : skips_absent_ ? ""
+                          : "; with --skip-absent at once, without what only they have";
       complain(error.context +
                ". The same command goes on with this backup when they are back or removed" +
-               (skips_absent_ ? "" : "; with --skip-absent at once, without what only they have"));
+               way_out);
       return kExitFailed;
     }
     if (error.code == base::ErrorCode::connection_refused) {

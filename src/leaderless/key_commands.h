@@ -45,7 +45,7 @@ bool carry_out(const codec::Operation& operation, const Writing& writing, Record
 // False: it was one.
 bool bury(Record& record);
 // If it has expired by this clock, it now has by every clock. Whatever has set another deadline
-// since, or none, still counts when it arrives. False: nothing has changed.
+// since, or none, still counts if it arrives before the key is buried. False: nothing has changed.
 bool note_expiry(Record& record, std::int64_t now_ms);
 // Whether a write by this clock is later than all of the record, even if it has not read that.
 [[nodiscard]] bool is_behind_clock(const Record& record, std::int64_t now_ms);

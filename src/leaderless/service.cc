@@ -325,10 +325,10 @@ bool Service::may_settle(model::KeyspaceId keyspace, std::uint64_t epoch) const 
     return false;
   }
   const Layout& layout = known->definition.layout;
-  return std::ranges::all_of(layout.nodes(layout.next), [known, epoch](const auto& each) {
-    const auto report = known->reports.find(each.first);
-    return report != known->reports.end() && report->second.epoch == epoch
-               ? report->second.is_filled
+  return std::ranges::all_of(layout.nodes(layout.next), [this, known, epoch](const auto& each) {
+    const std::optional<Report> report = impl_->gossip.report_of(each.first, *known);
+    return report.has_value() && report->epoch == epoch
+               ? report->is_filled
                : is_filled(known->definition, known->owners, each.first, {});
   });
 }

@@ -34,6 +34,7 @@ TEST_F(LeaderlessGossip, ALostNodeIsSuspectThenDeadAndAliveWhenItIsBack) {
   EXPECT_TRUE(comes_to_believe(0, lost, "suspect"));
   EXPECT_TRUE(comes_to_believe(0, lost, "dead"));
   EXPECT_THAT(post(0, "keyspace/show", R"({"name":"carts"})"), HasSubstr(R"("gossip":"dead")"));
+  EXPECT_THAT(post(0, "keyspace/show", R"({"name":"carts"})"), HasSubstr("n3 does not answer"));
   EXPECT_EQ(service(0).status().members.at("alive"), 2U);
   EXPECT_EQ(service(0).status().members.at("dead"), 1U);
   start(2);

@@ -162,7 +162,7 @@ TEST_F(Leaderless, RepairKeepsToItsBytesASecond) {
   }
   Options slow = member();
   slow.leaderless.repair_bytes_per_second = kRate;
-  start(2, slow);
+  start(2, std::move(slow));
   wait(Duration::seconds(4));
   const std::uint64_t bytes = service(2).status().counters.repair_bytes;
   EXPECT_GT(bytes, kRate);

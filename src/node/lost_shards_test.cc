@@ -52,6 +52,17 @@ TEST(LostShards, OneThatIsAppointedIsLostWithItsLastNamedCopyWhateverTheMajority
   EXPECT_THAT(lost.missing, ::testing::ElementsAre(model::NodeId(1), model::NodeId(2)));
 }
 
+TEST(LostShards, ABackupThatDoesNotCountAndDoesNotAnswerIsMissingToo) {
+  model::ShardRecord shard;
+  shard.appointment = {std::make_shared<const model::Appointment>(
+      model::Appointment{.primary = model::NodeId(1), .backups = {}})};
+  for (const std::uint32_t node : {1U, 2U, 3U}) {
+    shard.holders.push_back({.node = model::NodeId(node), .incarnation = {}});
+  }
+  EXPECT_THAT(find_loss(shard, {copy_left_on(3, 1, 10, 10)}).value_or(LostShard()).missing,
+              ::testing::ElementsAre(model::NodeId(1), model::NodeId(2)));
+}
+
 TEST(LostShards, InOneTermTheLongerLogCountsAndThenWhatIsApplied) {
   expect_goes_on_from(copy_left_on(1, 3, 20, 5), copy_left_on(2, 3, 10, 10));
   expect_goes_on_from(copy_left_on(2, 3, 20, 20), copy_left_on(1, 3, 20, 5));

@@ -28,6 +28,9 @@ constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
 const base::Duration kAnswerMax = base::Duration::seconds(10);
 constexpr std::chrono::seconds kPatience{60};
 constexpr std::chrono::milliseconds kPause{100};
+// Longer than a request to a leaderless keyspace lasts. One whose answer was lost may still be at
+// work, and would replace the siblings that are sent again.
+constexpr std::chrono::seconds kUntilLeaderlessEnds{6};
 
 // Items of a list, unless they are there already; 0: some in front of them are missing.
 constexpr std::string_view kPushOnce =
@@ -293,6 +296,10 @@ base::Status KeyLoader::flush() {
   for (std::size_t settled = 0; settled < waiting_.size();) {
     OSTRAKA_ASSIGN(const std::size_t more, send(settled));
     settled += more;
+    if (std::exchange(may_be_at_work_, false)) {
+      on_waiting_(last_problem_);
+      std::this_thread::sleep_for(kUntilLeaderlessEnds);
+    }
     if (more > 0) {
       limit = Clock::now() + kPatience;
       continue;
@@ -334,6 +341,7 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
     bytes += request.bytes;
   }
   if (const base::Status status = client_->send(bytes); !status.has_value()) {
+    may_be_at_work_ = sent.front().wants_all_copies;
     return lose(status.error());
   }
   std::size_t settled = 0;
@@ -341,6 +349,10 @@ base::Result<std::size_t> KeyLoader::send(std::size_t first) {
   for (const Request& request : sent) {
     for (std::size_t i = 0; i < request.commands; ++i) {
       const auto reply = client_->receive();
+      if (request.wants_all_copies &&
+          (!reply.has_value() || (reply->is_error() && reply->text.starts_with("UNKNOWN")))) {
+        may_be_at_work_ = true;
+      }
       if (!reply.has_value()) {
         lose(reply.error());
         return settled;

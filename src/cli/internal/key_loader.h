@@ -81,6 +81,7 @@ class KeyLoader {
   std::uint64_t database_ = 0;  // of the connection
   std::vector<Request> waiting_;
   std::size_t bytes_ = 0;
+  bool may_be_at_work_ = false;  // something that was sent to a leaderless keyspace
   std::string last_problem_;
 };
 

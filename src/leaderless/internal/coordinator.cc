@@ -475,6 +475,9 @@ void Coordinator::look_at(At at) {
   const Keyspace& keyspace = *context_.find(run.request.operation.keyspace);
   const bool is_overdue = now - run.asked_at >= kAskAgain;
   const bool lacks_nodes = run.phase >= Phase::reading && seat_enough(run, keyspace).missing > 0;
+  if (run.phase == Phase::forwarded && is_overdue) {  // its last ack may be all that comes
+    context_.liveness.on_asked(run.forwarded_to);
+  }
   const bool has_lost_coordinator =
       run.phase == Phase::forwarded && !context_.liveness.is_live(run.forwarded_to);
   if (run.phase == Phase::reading && run.floor.has_value() && (lacks_nodes || is_overdue)) {

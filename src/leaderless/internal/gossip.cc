@@ -227,6 +227,20 @@ void Gossip::on_defined(const Keyspace& keyspace) {
   }
 }
 
+std::optional<Report> Gossip::report_of(model::NodeId node, const Keyspace& keyspace) const {
+  if (node == context_.self()) {
+    const auto own = keyspace.reports.find(node);
+    return own == keyspace.reports.end() ? std::nullopt : std::optional(own->second);
+  }
+  const swim::Rumour* const believed = swim_ == nullptr ? nullptr : swim_->view().find(node);
+  if (believed == nullptr || believed->state != swim::State::alive) {
+    return std::nullopt;
+  }
+  const Reports reports = reports_in(believed->value);
+  const auto report = reports.find(keyspace.id());
+  return report == reports.end() ? std::nullopt : std::optional(report->second);
+}
+
 void Gossip::read_reports(model::NodeId node) {
   const swim::Rumour* const believed = swim_->view().find(node);
   const Reports reports = believed != nullptr ? reports_in(believed->value) : Reports();

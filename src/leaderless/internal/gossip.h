@@ -33,6 +33,8 @@ class Gossip {
   void on_defined(const Keyspace& keyspace);
   void stop();
 
+  // Whoever has told it; none unless the member is held alive.
+  [[nodiscard]] std::optional<Report> report_of(model::NodeId node, const Keyspace& keyspace) const;
   // Null while it does not run.
   [[nodiscard]] const protocol::swim::Swim* swim() const { return swim_.get(); }
 

@@ -28,14 +28,21 @@ auto progress_of(const FoundCopy& copy) {
 // Only who is named takes over, and only with something. Whom the others follow says nothing: they
 // wait for a primary for ever.
 std::optional<LostShard> loss_of_named(LostShard lost) {
-  std::erase_if(lost.copies, [](const FoundCopy& copy) { return copy.state.last.is_none(); });
   const model::Appointment& appointment = *lost.shard.appointment;
+  lost.missing = appointment.backups;
+  lost.missing.insert(lost.missing.begin(), appointment.primary);
+  // One that does not count any more may still have far more than those that have answered.
+  for (const model::Holder& holder : lost.shard.holders) {
+    if (!appointment.names(holder.node) &&
+        std::ranges::find(lost.copies, holder.node, &FoundCopy::node) == lost.copies.end()) {
+      lost.missing.push_back(holder.node);
+    }
+  }
+  std::erase_if(lost.copies, [](const FoundCopy& copy) { return copy.state.last.is_none(); });
   if (std::ranges::any_of(lost.copies,
                           [&](const FoundCopy& copy) { return appointment.names(copy.node); })) {
     return std::nullopt;
   }
-  lost.missing = appointment.backups;
-  lost.missing.insert(lost.missing.begin(), appointment.primary);
   return lost;
 }
 

@@ -194,6 +194,10 @@ void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
                      {"gossip", parts_.service.gossip_of(member.id)},
                      {"answers", state.has_value()},
                      {"hands_off", state.has_value() && state->has_strays}});
+    if (!state.has_value() && (now.contains(member.id) || next.contains(member.id))) {
+      view["shortcomings"].push_back(
+          fmt::format("{} does not answer: its keys have a copy less", member.name));
+    }
   }
   view["ring"] = {{"epoch", ring->layout.epoch},
                   {"changing", ring->layout.is_changing()},

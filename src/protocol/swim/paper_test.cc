@@ -206,5 +206,16 @@ TEST(PhiAccrual, MembersFarApartLearnToWaitForEachOther) {
   EXPECT_LT(sent[Kind::ping_request] * 20, sent[Kind::ping]);
 }
 
+TEST(PhiAccrual, HelpersFarAwayAreWaitedForWhenTheLinkToANeighbourFails) {
+  Group group(5, 1);
+  group.delay = Duration::milliseconds(60);
+  group.is_near = [](NodeId from, NodeId to) { return from <= kOther && to <= kOther; };
+  group.run(Duration::seconds(60));
+  group.suspicions = 0;
+  group.is_cut = [](NodeId from, NodeId to) { return from == kSelf && to == kOther; };
+  group.run(Duration::seconds(20));
+  EXPECT_EQ(group.suspicions, 0U);
+}
+
 }  // namespace
 }  // namespace ostraka::protocol::swim::testing

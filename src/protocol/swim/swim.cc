@@ -113,14 +113,18 @@ base::Duration Swim::timeout_for(model::NodeId member) const {
 }
 
 void Swim::ask_helpers(base::Instant now, Probe& probe, Effects& effects) {
-  const base::Duration timeout = timeout_for(probe.target);
-  probe.overdue_at = base::Instant::never();
-  period_ends_ = std::max(period_ends_, now + timeout * kTimeoutsOfDetour);
+  // Helpers may be much further away than the target.
+  base::Duration timeout = timeout_for(probe.target);
   std::vector<model::NodeId> candidates = view_.members_in(State::alive);
   std::erase(candidates, probe.target);
   while (!candidates.empty() && probe.silent_helpers.size() < options_.helpers) {
-    probe.has_helpers = true;
-    send(probe.silent_helpers.emplace_back(draw(candidates)),
+    timeout = std::max(timeout, timeout_for(probe.silent_helpers.emplace_back(draw(candidates))));
+  }
+  probe.has_helpers = !probe.silent_helpers.empty();
+  probe.overdue_at = base::Instant::never();
+  period_ends_ = std::max(period_ends_, now + timeout * kTimeoutsOfDetour);
+  for (const model::NodeId helper : probe.silent_helpers) {
+    send(helper,
          {.kind = Kind::ping_request,
           .stamp = probe.stamp,
           .subject = probe.target,
