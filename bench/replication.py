@@ -162,7 +162,7 @@ def kill_once(subject: Subject, number: int) -> Report:
     if not printed:
         sys.exit(complaint)
     subject.system.restart(victim)
-    subject.system.rest()
+    time.sleep(3)  # it catches up
     report: Report = json.loads(printed)
     return report
 

@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint8_t kCommandFormat = 1;
 // Where the operation count begins; it takes one byte unless there are more than 127.
 constexpr std::size_t kCountOffset = 1;
+constexpr std::size_t kFieldsBytesUsual = 16;  // of an operation, beside key and value
 // code, fields, keyspace
 constexpr std::size_t kOperationBytesMin = 3;
 
@@ -111,6 +112,7 @@ void CommandBuilder::add(const Operation& operation) {
   OSTRAKA_ASSERT(is_known(static_cast<std::uint8_t>(operation.code)), "an operation that exists");
   base::Writer writer(body_);
   if (body_.empty()) {
+    body_.reserve(kFieldsBytesUsual + operation.key.size() + operation.value.size());
     writer.u8(kCommandFormat);
     writer.u8(0);
   }

@@ -131,6 +131,11 @@ void Claims::note_changed(const std::string& key, Row<Value>& row) {
 template <typename Value>
 typename Claims::Rows<Value>::iterator Claims::erase(Rows<Value>& rows,
                                                      typename Rows<Value>::iterator row) {
+  if constexpr (std::is_same_v<Value, ClaimQueue>) {
+    Shortcut& shortcut = shortcuts_[shortcut_of(row->first)];
+    --shortcut.keys;
+    shortcut.last = shortcut.last == row ? std::nullopt : shortcut.last;
+  }
   bytes_ -= row->second.bytes;
   if (row->second.is_stored) {
     removed_.push_back(claim_row<Value>(shard_, row->first));
@@ -138,7 +143,12 @@ typename Claims::Rows<Value>::iterator Claims::erase(Rows<Value>& rows,
   return rows.erase(row);
 }
 
+std::size_t Claims::shortcut_of(base::ByteView key) { return base::hash64(key) % kShortcuts; }
+
 const ClaimQueue* Claims::find(base::ByteView key) const {
+  if (queues_.empty() || shortcuts_[shortcut_of(key)].keys == 0) {
+    return nullptr;
+  }
   const auto found = queues_.find(key);
   return found == queues_.end() ? nullptr : &found->second.value;
 }
@@ -152,6 +162,9 @@ void Claims::edit(base::ByteView key, const std::function<void(ClaimQueue&)>& ch
   auto row = queues_.lower_bound(key);
   if (row == queues_.end() || row->first != key) {
     row = queues_.try_emplace(row, std::string(key));
+    shortcuts_.resize(kShortcuts);
+    Shortcut& shortcut = shortcuts_[shortcut_of(key)];
+    shortcut = {.keys = shortcut.keys + 1, .last = row};
   }
   change(row->second.value);
   if (row->second.value.empty()) {
@@ -162,7 +175,8 @@ void Claims::edit(base::ByteView key, const std::function<void(ClaimQueue&)>& ch
 }
 
 std::optional<KeyClaim> Claims::take(base::ByteView key, base::ByteView id) {
-  const auto row = queues_.find(key);
+  const auto last = queues_.empty() ? std::nullopt : shortcuts_[shortcut_of(key)].last;
+  const auto row = last.has_value() && (*last)->first == key ? *last : queues_.find(key);
   if (row == queues_.end()) {
     return std::nullopt;
   }
@@ -211,6 +225,7 @@ void Claims::forget(base::ByteView id) {
 
 base::Status Claims::load(port::Engine& engine) {
   queues_.clear();
+  shortcuts_.clear();
   decisions_.clear();
   seal_.reset();
   removed_.clear();

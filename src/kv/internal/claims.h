@@ -128,6 +128,15 @@ class Claims {
   Refusals refusals;
 
  private:
+  // Of the keys with one hash. Most searches end here: the tree is wanted for its order, and a walk
+  // down it costs more than all else of a claim.
+  struct Shortcut {
+    std::size_t keys = 0;
+    std::optional<Rows<ClaimQueue>::iterator> last = {};  // that was added, while it is there
+  };
+  static constexpr std::size_t kShortcuts = 512;
+
+  [[nodiscard]] static std::size_t shortcut_of(base::ByteView key);
   [[nodiscard]] base::Status read_rows(port::Engine& engine, model::ShardId from);
   template <typename Value>
   void note_changed(const std::string& key, Row<Value>& row);
@@ -137,6 +146,7 @@ class Claims {
 
   const model::ShardId shard_;
   Rows<ClaimQueue> queues_;
+  std::vector<Shortcut> shortcuts_;  // none before the first claim
   Rows<Decision> decisions_;
   std::optional<KeyClaim> seal_;
   std::vector<std::string> removed_;  // rows that the engine has

@@ -7,6 +7,7 @@
 #include "versioned/key.h"
 
 #include <algorithm>
+#include <functional>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -255,7 +256,7 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
     if (expires) {
       writes.add({.code = OpCode::at_time, .keyspace = keyspace, .key = key});
     }
-    state_.claims.edit(key, [&](ClaimQueue& queue) {
+    const auto put_in_front = [&](ClaimQueue& queue) {
       KeyClaim& own = queue.empty() ? queue.emplace_back() : queue.front();
       own = {.id = name->id,
              .heard_ms = now_ms() + more_lease_ms,
@@ -267,7 +268,8 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
       if (has_witness && key == name->anchor.key) {
         own.keys = command.front().value;
       }
-    });
+    };
+    state_.claims.edit(key, std::cref(put_in_front));  // a copy would be an allocation
     note_changed(key);  // who waits for an element has to meet the claim, should it stay
   }
   return {};

@@ -14,8 +14,8 @@ namespace {
 // From the first stage to the commit. The record of an abort is kept for so long.
 constexpr std::int64_t kCommitWithinMs = 10'000;
 constexpr base::Duration kBackgroundTime = base::Duration::seconds(5);
-// At once, each would be an entry in front of its client's next command.
-constexpr base::Duration kForgetAfter = base::Duration::milliseconds(50);
+// Longer: more records go together, and more of them are written to the engine before they do.
+constexpr base::Duration kForgetAfter = base::Duration::milliseconds(15);
 
 }  // namespace
 
