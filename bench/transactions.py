@@ -2,7 +2,8 @@
 """Figures of transactions over shards: what docs/benchmarks.md tells under that name. Needs a
 machine that does nothing else.
 
-  apart   MSET and MGET of two keys in two shards against two keys in one, and MGET over ten
+  mset    of two keys in two shards against two keys in one
+  mget    the same, and of ten keys in ten shards
   bank    64 clients move money between 20 accounts in 5 shards
   past    what history costs a SET; writers beside readers of ten shards at each level
 """
@@ -34,8 +35,8 @@ def create(system: Any, cuts: str) -> None:
     time.sleep(2)  # until each node has heard of it
 
 
-def apart(args: argparse.Namespace) -> None:
-    def each(verb: str, letters: list[str], clients: int) -> Any:
+def apart(args: argparse.Namespace, verb: str) -> None:
+    def each(letters: list[str], clients: int) -> Any:
         value = " __value__" if verb == "MSET" else ""
         words = " ".join(f"{letter}__key__{value}" for letter in letters)
         return lambda: shards.measure(system, lambda: [
@@ -44,13 +45,20 @@ def apart(args: argparse.Namespace) -> None:
 
     with shards.cluster(args) as system:
         create(system, "bcdefghij")
-        for verb in ("MSET", "MGET"):
-            for clients in (CLIENTS, 1):
-                ways = {"one shard": each(verb, ["a", "aa"], clients),
-                        "two shards": each(verb, ["a", "b"], clients)}
-                if verb == "MGET":
-                    ways["ten keys, ten shards"] = each(verb, list("abcdefghij"), clients)
-                shards.in_turn(args, f"{verb}, {clients} clients", ways)
+        for clients in (CLIENTS, 1):
+            ways = {"one shard": each(["a", "aa"], clients),
+                    "two shards": each(["a", "b"], clients)}
+            if verb == "MGET":
+                ways["ten keys, ten shards"] = each(list(TEN_SHARDS), clients)
+            shards.in_turn(args, f"{verb}, {clients} clients", ways)
+
+
+def mset(args: argparse.Namespace) -> None:
+    apart(args, "MSET")
+
+
+def mget(args: argparse.Namespace) -> None:
+    apart(args, "MGET")
 
 
 @dataclass
@@ -189,7 +197,7 @@ def past(args: argparse.Namespace) -> None:
         beside_readers(args, system)
 
 
-FIGURES = {figure.__name__: figure for figure in (apart, bank, past)}
+FIGURES = {figure.__name__: figure for figure in (mset, mget, bank, past)}
 
 
 def main() -> None:
