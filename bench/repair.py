@@ -19,6 +19,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
+import shards
 import systems
 
 sys.path.append(os.path.join(systems.ROOT, "tests", "process"))
@@ -40,7 +41,7 @@ class Rig:
     nodes: list[Any]
 
     def metrics(self, name: str) -> list[float]:
-        return [systems.metric(node.get("/metrics")[1], f"ostraka_leaderless_{name}")
+        return [shards.metric(node.get("/metrics")[1], f"ostraka_leaderless_{name}")
                 for node in self.nodes]
 
     def bytes_between_nodes(self) -> int:

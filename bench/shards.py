@@ -76,7 +76,8 @@ def measure(system: Any, begin_loads: Callable[[], list[subprocess.Popen[str]]])
     before = sum(system.cpu_seconds())
     reports = [end(load) for load in begin_loads()]
     operations = sum(each["operations"] for each in reports)
-    return {"rate": sum(each["throughput"] for each in reports), "p50_ms": reports[0]["p50_ms"],
+    return {"rate": sum(each["throughput"] for each in reports),
+            "p50_ms": statistics.mean(each["p50_ms"] for each in reports),
             "cpu_us": (sum(system.cpu_seconds()) - before) * 1e6 / operations}
 
 

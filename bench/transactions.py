@@ -36,20 +36,26 @@ def create(system: Any, cuts: str) -> None:
 
 
 def apart(args: argparse.Namespace, verb: str) -> None:
-    def each(letters: list[str], clients: int) -> Any:
+    def begin(letters: list[str], clients: int) -> Any:
         value = " __value__" if verb == "MSET" else ""
         words = " ".join(f"{letter}__key__{value}" for letter in letters)
-        return lambda: shards.measure(system, lambda: [
-            shards.begin(system.ports, shards.DATABASE, "--duration", args.seconds, "--clients",
-                         clients, "--command", f"{verb} {words}")])
+        return shards.begin(system.ports, shards.DATABASE, "--duration", args.seconds, "--clients",
+                            clients, "--command", f"{verb} {words}")
+
+    def each(clients: int, *commands_by_letters: list[str]) -> Any:
+        share = clients // len(commands_by_letters)
+        return lambda: shards.measure(
+            system, lambda: [begin(letters, share) for letters in commands_by_letters])
 
     with shards.cluster(args) as system:
         create(system, "bcdefghij")
         for clients in (CLIENTS, 1):
-            ways = {"one shard": each(["a", "aa"], clients),
-                    "two shards": each(["a", "b"], clients)}
+            ways = {"one shard": each(clients, ["a", "aa"]),
+                    "two shards": each(clients, ["a", "b"])}
+            if clients > 1:  # the same two logs as above are busy, but no command needs both
+                ways["either of two shards"] = each(clients, ["a", "aa"], ["b", "bb"])
             if verb == "MGET":
-                ways["ten keys, ten shards"] = each(list(TEN_SHARDS), clients)
+                ways["ten keys, ten shards"] = each(clients, list(TEN_SHARDS))
             shards.in_turn(args, f"{verb}, {clients} clients", ways)
 
 
