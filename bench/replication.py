@@ -85,7 +85,7 @@ def subjects(args: argparse.Namespace, names: list[str]) -> Iterator[list[Subjec
             reshape.Operator(nodes).order("keyspace", "create", subject.name, "--db",
                                           subject.database, *KEYSPACES[subject.name])
         time.sleep(3)  # until each node has heard of them
-        for name in filter(None, args.peers.split(",")):
+        for name in args.peers:
             kind: Any = systems.PEERS[name]
             if shutil.which(kind.program) is None:
                 print(f"skipped: {name} is not installed (scripts/install-deps --bench)")
@@ -185,14 +185,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("figures", nargs="+", choices=FIGURES)
-    parser.add_argument("--peers", default=",".join(systems.PEERS), help="(%(default)s)")
+    parser.add_argument("--peers", nargs="*", choices=systems.PEERS, default=list(systems.PEERS),
+                        help="(all)")
     parser.add_argument("--seconds", type=float, default=2, help="of each load (2)")
     parser.add_argument("--rounds", type=int, default=7, help="in which loads take turns (7)")
     parser.add_argument("--kills", type=int, default=5, help="of each system (5)")
     parser.add_argument("--data", metavar="FOLDER", help="on the disk that is to be measured")
     args = parser.parse_args()
-    if unknown := set(filter(None, args.peers.split(","))) - set(systems.PEERS):
-        parser.error(f"no such peer: {', '.join(sorted(unknown))}")
     for name in args.figures:
         print(f"== {name}", flush=True)
         FIGURES[name](args)

@@ -506,23 +506,23 @@ const tests = {
   async cells(world) { await logsAreCells(world); },
   async pictures(world) { await startShowsEachProtocol(world); },
   async site(world) { await siteWorksUnderAPath(world); },
-
-  // No two texts of a picture lie over each other, in any scenario and size.
-  async overlaps(world) {
-    const {protocols} = await world.get("api/protocols");
-    const page = await world.page();
-    await page.goto(world.url);
-    for (const [width, isLarge] of [[900, false], [1450, false], [1100, true]]) {
-      for (const protocol of protocols) {
-        for (const scenario of protocol.scenarios) {
-          const query = `protocol=${protocol.name}&scenario=${scenario.name}&seed=3`;
-          const found = await page.evaluate(textOverlaps, {query, width, isLarge});
-          assert.deepEqual(found, [], `${query} at ${width} ${isLarge ? "large" : ""}`);
-        }
-      }
-    }
-  },
+  async overlaps_narrow(world) { await noTextsOverlap(world, 900, false); },
+  async overlaps_wide(world) { await noTextsOverlap(world, 1450, false); },
+  async overlaps_large(world) { await noTextsOverlap(world, 1100, true); },
 };
+
+// No two texts of a picture lie over each other, in any scenario.
+async function noTextsOverlap(world, width, isLarge) {
+  const {protocols} = await world.get("api/protocols");
+  const page = await world.page();
+  await page.goto(world.url);
+  for (const protocol of protocols) {
+    for (const scenario of protocol.scenarios) {
+      const query = `protocol=${protocol.name}&scenario=${scenario.name}&seed=3`;
+      assert.deepEqual(await page.evaluate(textOverlaps, {query, width, isLarge}), [], query);
+    }
+  }
+}
 
 // Runs in the page.
 async function textOverlaps({query, width, isLarge}) {

@@ -73,6 +73,8 @@ def when_nodes_go(leader, followers, file):
         assert end_fetch(process, file) != 0
         assert subprocess.run(["redis-check-rdb", file], capture_output=True).returncode != 0
     os.remove(file)
+    # On a busy machine it may have come to lead, and its lease may not be over.
+    wait_until(lambda: followers[1].get("/ready")[0] != 200, 30, "the last node has no leader")
     done = fetch(followers[1], file)  # which cannot know whether its copy is the latest
     assert done.returncode != 0 and "failed: -" in done.stderr, done.stderr
     assert not os.path.exists(file)
