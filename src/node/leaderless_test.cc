@@ -254,12 +254,12 @@ TEST_F(Leaderless, TheShardsGetBackTheMemoryOfAKeyspaceThatIsDropped) {
   begin(3);
   const base::Budget& records = machines_[0]->node->store()->record_budget();
   constexpr std::size_t kValueBytes = 20'000;
-  const std::size_t with_it = records.used() + 50 * kValueBytes;
-  ASSERT_THAT(pipeline(0, numbered("SET", 0, 50, " " + std::string(kValueBytes, 'v'))), Each("OK"));
+  const std::size_t with_it = records.used() + 10 * kValueBytes;
+  ASSERT_THAT(pipeline(0, numbered("SET", 0, 10, " " + std::string(kValueBytes, 'v'))), Each("OK"));
   EXPECT_GT(records.used(), with_it);
   ASSERT_THAT(post(0, "keyspace/drop", R"({"name":"carts"})"), HasSubstr("dropped"));
   wait(Duration::seconds(1));
-  EXPECT_LT(records.used(), with_it - 25 * kValueBytes);
+  EXPECT_LT(records.used(), with_it - 5 * kValueBytes);
 }
 
 }  // namespace
