@@ -256,6 +256,7 @@ TEST_F(Leaderless, TheShardsGetBackTheMemoryOfAKeyspaceThatIsDropped) {
   constexpr std::size_t kValueBytes = 20'000;
   const std::size_t with_it = records.used() + 10 * kValueBytes;
   ASSERT_THAT(pipeline(0, numbered("SET", 0, 10, " " + std::string(kValueBytes, 'v'))), Each("OK"));
+  wait(Duration::seconds(1));
   EXPECT_GT(records.used(), with_it);
   ASSERT_THAT(post(0, "keyspace/drop", R"({"name":"carts"})"), HasSubstr("dropped"));
   wait(Duration::seconds(1));

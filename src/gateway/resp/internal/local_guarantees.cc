@@ -1,6 +1,6 @@
 // OSTRAKA.SESSION and OSTRAKA.LAST. Both run when all commands in front of them have ended, and
 // before any behind them begins.
-#include "codec/resp_parser.h"
+#include "codec/resp_number.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/local.h"
 #include "gateway/resp/session_token.h"
