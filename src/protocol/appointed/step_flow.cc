@@ -181,7 +181,11 @@ void Appointed::send_along_chain() {
 bool Appointed::may_wait(const Peer& peer) {
   const bool is_awaited = (peer.counts || peer.joining_since) &&
                           (!answers_ahead() || !is_settled() || !leading_.guarded.empty());
-  const base::Instant due = peer.log.sent_at + settings_.trailing_interval;
+  // More: backups take less from a primary that shares their disk or cores, and a takeover loses
+  // more.
+  constexpr int kIntervalsAhead = 3;
+  const base::Instant due =
+      peer.log.sent_at + settings_.trailing_interval * (answers_ahead() ? kIntervalsAhead : 1);
   if (is_awaited || now_ >= due || transfer_.is_under_way()) {
     return false;
   }
