@@ -64,13 +64,16 @@ base::Result<Packet> decode_packet(base::ByteView bytes) {
     return base::fail(base::ErrorCode::format_unknown, "gossip");
   }
   const std::uint8_t kind = in.u8();
+  if (kind < static_cast<std::uint8_t>(Kind::ping) ||
+      kind > static_cast<std::uint8_t>(Kind::pull)) {
+    return base::fail(base::ErrorCode::malformed, "gossip");
+  }
   Packet packet{.cluster = model::ClusterId(in.u64()),
                 .kind = static_cast<Kind>(kind),
                 .stamp = in.i64(),
                 .subject = model::NodeId(in.u32()),
                 .patience = base::Duration::microseconds(in.u32())};
-  if (bytes.size() > kPacketBytesMax || kind < static_cast<std::uint8_t>(Kind::ping) ||
-      kind > static_cast<std::uint8_t>(Kind::pull) || packet.patience > kPatienceMax) {
+  if (bytes.size() > kPacketBytesMax || packet.patience > kPatienceMax) {
     in.mark_bad();
   }
   for (std::uint16_t left = in.u16(); left > 0 && in.ok(); --left) {
