@@ -60,6 +60,7 @@ ostraka_module(
     internal/steps.cc
     internal/steps_plain.cc
     internal/steps_seal.cc
+    internal/steps_unfinished.cc
     internal/state_hash.cc
     internal/transfer_operations.cc
     internal/unwritten_replies.cc

@@ -6,7 +6,6 @@
 #include "kv/internal/stored.h"
 
 #include <algorithm>
-#include <iterator>
 #include <type_traits>
 
 namespace ostraka::kv {
@@ -39,11 +38,11 @@ std::string encode_claimed(const ClaimQueue& queue) {
   base::Writer writer(out);
   writer.u8(kMetaFormatVersion);
   for (const KeyClaim& claim : queue) {
-    writer.raw(claim.id);
+    writer.raw(claim.id.view());
     writer.u8(claim.is_passing ? 1 : 0);
     writer.i64(claim.since);
     writer.i64(claim.heard_ms);
-    writer.bytes(claim.name);
+    writer.bytes(claim.name.view());
     writer.varint(claim.version);
     writer.bytes(claim.writes);
     writer.varint(claim.made_bytes);
@@ -69,11 +68,11 @@ ClaimQueue read_queue(base::Reader& in) {
   ClaimQueue queue;
   do {
     KeyClaim& claim = queue.emplace_back();
-    claim.id = in.raw(codec::kTransactionIdBytes);
+    claim.id = ClaimId(in.raw(codec::kTransactionIdBytes));
     claim.is_passing = in.u8() != 0;
     claim.since = in.i64();
     claim.heard_ms = in.i64();
-    claim.name = in.bytes();
+    claim.name = base::Buffer::copy(in.bytes());
     claim.version = in.varint();
     claim.writes = in.bytes();
     claim.made_bytes = in.varint();
@@ -118,10 +117,10 @@ void Refusals::note_all(std::uint64_t count) {
   is_dirty_ = true;
 }
 
-template <typename Value>
-void Claims::note_changed(const std::string& key, Row<Value>& row) {
+template <typename Row>
+void Claims::note_changed(Row& row) {
   bytes_ -= row.bytes;
-  row.bytes = key.size() + claimed_bytes(row.value);
+  row.bytes = row.key.size() + claimed_bytes(row.value);
   bytes_ += row.bytes;
   row.is_dirty = true;
   is_dirty_ = true;
@@ -129,28 +128,21 @@ void Claims::note_changed(const std::string& key, Row<Value>& row) {
 }
 
 template <typename Value>
-typename Claims::Rows<Value>::iterator Claims::erase(Rows<Value>& rows,
-                                                     typename Rows<Value>::iterator row) {
-  if constexpr (std::is_same_v<Value, ClaimQueue>) {
-    Shortcut& shortcut = shortcuts_[shortcut_of(row->first)];
-    --shortcut.keys;
-    shortcut.last = shortcut.last == row ? std::nullopt : shortcut.last;
+void Claims::erase(ClaimRows<Value>& rows, typename ClaimRows<Value>::Row& row) {
+  bytes_ -= row.bytes;
+  if (row.is_stored) {
+    removed_.push_back(claim_row<Value>(shard_, row.key));
   }
-  bytes_ -= row->second.bytes;
-  if (row->second.is_stored) {
-    removed_.push_back(claim_row<Value>(shard_, row->first));
-  }
-  return rows.erase(row);
+  rows.erase(row);
 }
 
-std::size_t Claims::shortcut_of(base::ByteView key) { return base::hash64(key) % kShortcuts; }
+void Claims::after_change(ClaimRows<ClaimQueue>::Row& row) {
+  row.value.empty() ? erase(queues_, row) : note_changed(row);
+}
 
 const ClaimQueue* Claims::find(base::ByteView key) const {
-  if (queues_.empty() || shortcuts_[shortcut_of(key)].keys == 0) {
-    return nullptr;
-  }
-  const auto found = queues_.find(key);
-  return found == queues_.end() ? nullptr : &found->second.value;
+  const auto* const row = queues_.find(key);
+  return row == nullptr ? nullptr : &row->value;
 }
 
 bool Claims::is_staged(base::ByteView key) const {
@@ -158,40 +150,18 @@ bool Claims::is_staged(base::ByteView key) const {
   return queue != nullptr && queue->front().is_staged();
 }
 
-void Claims::edit(base::ByteView key, const std::function<void(ClaimQueue&)>& change) {
-  auto row = queues_.lower_bound(key);
-  if (row == queues_.end() || row->first != key) {
-    row = queues_.try_emplace(row, std::string(key));
-    shortcuts_.resize(kShortcuts);
-    Shortcut& shortcut = shortcuts_[shortcut_of(key)];
-    shortcut = {.keys = shortcut.keys + 1, .last = row};
-  }
-  change(row->second.value);
-  if (row->second.value.empty()) {
-    erase(queues_, row);
-  } else {
-    note_changed(row->first, row->second);
-  }
-}
-
 std::optional<KeyClaim> Claims::take(base::ByteView key, base::ByteView id) {
-  const auto last = queues_.empty() ? std::nullopt : shortcuts_[shortcut_of(key)].last;
-  const auto row = last.has_value() && (*last)->first == key ? *last : queues_.find(key);
-  if (row == queues_.end()) {
+  auto* const row = queues_.find(key);
+  if (row == nullptr) {
     return std::nullopt;
   }
-  ClaimQueue& queue = row->second.value;
-  const auto own = std::ranges::find(queue, id, &KeyClaim::id);
-  if (own == queue.end()) {
+  const auto own = find_claim(row->value, id);
+  if (own == row->value.end()) {
     return std::nullopt;
   }
-  KeyClaim taken = std::move(*own);
-  queue.erase(own);
-  if (queue.empty()) {
-    erase(queues_, row);
-  } else {
-    note_changed(row->first, row->second);
-  }
+  std::optional<KeyClaim> taken = std::move(*own);
+  row->value.erase(own);
+  after_change(*row);
   return taken;
 }
 
@@ -207,35 +177,34 @@ void Claims::set_seal(port::WriteBatch& batch, std::optional<KeyClaim> seal) {
 }
 
 const Decision* Claims::find_decision(base::ByteView id) const {
-  const auto found = decisions_.find(id);
-  return found == decisions_.end() ? nullptr : &found->second.value;
+  const auto* const row = decisions_.find(id);
+  return row == nullptr ? nullptr : &row->value;
 }
 
 void Claims::decide(base::ByteView id, Decision decision) {
-  const auto row = decisions_.try_emplace(std::string(id)).first;
-  row->second.value = std::move(decision);
-  note_changed(row->first, row->second);
+  auto& row = decisions_.find_or_add(id);
+  row.value = std::move(decision);
+  note_changed(row);
 }
 
 void Claims::forget(base::ByteView id) {
-  if (const auto row = decisions_.find(id); row != decisions_.end()) {
-    erase(decisions_, row);
+  if (auto* const row = decisions_.find(id)) {
+    erase(decisions_, *row);
   }
 }
 
 base::Status Claims::load(port::Engine& engine) {
-  queues_.clear();
-  shortcuts_.clear();
-  decisions_.clear();
+  queues_ = {};
+  decisions_ = {};
   seal_.reset();
   removed_.clear();
   refusals = {};
   bytes_ = 0;
   OSTRAKA_TRY(read_rows(engine, shard_));
   const auto mark_stored = [](auto& rows) {
-    for (auto& [key, row] : rows) {
-      row.is_dirty = false;
-      row.is_stored = true;
+    for (const auto& row : rows.all()) {
+      row->is_dirty = false;
+      row->is_stored = true;
     }
   };
   mark_stored(queues_);
@@ -286,34 +255,30 @@ base::Status Claims::read_rows(port::Engine& engine, model::ShardId from) {
 
 void Claims::hand_over(port::WriteBatch& batch, model::ShardId to,
                        const std::function<bool(base::ByteView)>& moves) {
-  for (auto row = queues_.begin(); row != queues_.end();) {
-    const bool goes = moves(row->first);
-    if (goes) {
-      batch.put(port::Family::meta, claim_row<ClaimQueue>(to, row->first),
-                encode_claimed(row->second.value));
+  const auto give = [&]<typename Value>(ClaimRows<Value>& rows, const auto& goes) {
+    for (std::size_t left = rows.all().size(); left > 0; --left) {  // so that none is passed by
+      if (auto& row = *rows.all()[left - 1]; goes(row)) {
+        batch.put(port::Family::meta, claim_row<Value>(to, row.key), encode_claimed(row.value));
+        erase(rows, row);
+      }
     }
-    row = goes ? erase(queues_, row) : std::next(row);
-  }
-  for (auto row = decisions_.begin(); row != decisions_.end();) {
-    const auto name = codec::decode_name(row->second.value.name);
-    const bool goes = name.has_value() && moves(name->anchor.key);
-    if (goes) {
-      batch.put(port::Family::meta, claim_row<Decision>(to, row->first),
-                encode_claimed(row->second.value));
-    }
-    row = goes ? erase(decisions_, row) : std::next(row);
-  }
+  };
+  give(queues_, [&moves](const auto& row) { return moves(row.key); });
+  give(decisions_, [&moves](const auto& row) {
+    const auto name = codec::decode_name(row.value.name);
+    return name.has_value() && moves(name->anchor.key);
+  });
 }
 
 void Claims::copy_to(port::WriteBatch& batch, model::ShardId to) const {
   if (seal_.has_value()) {
     batch.put(port::Family::meta, meta_key(to, MetaKind::seal), encode_claimed(ClaimQueue{*seal_}));
   }
-  for (const auto& [key, row] : queues_) {
-    batch.put(port::Family::meta, claim_row<ClaimQueue>(to, key), encode_claimed(row.value));
+  for (const auto& row : queues_.all()) {
+    batch.put(port::Family::meta, claim_row<ClaimQueue>(to, row->key), encode_claimed(row->value));
   }
-  for (const auto& [id, row] : decisions_) {
-    batch.put(port::Family::meta, claim_row<Decision>(to, id), encode_claimed(row.value));
+  for (const auto& row : decisions_.all()) {
+    batch.put(port::Family::meta, claim_row<Decision>(to, row->key), encode_claimed(row->value));
   }
 }
 
@@ -339,11 +304,12 @@ void Claims::emit(port::WriteBatch& batch) {
   if (!std::exchange(is_dirty_, false)) {
     return;
   }
-  const auto put_changed = [&]<typename Value>(Rows<Value>& rows) {
-    for (auto& [key, row] : rows) {
-      if (std::exchange(row.is_dirty, false)) {
-        batch.put(port::Family::meta, claim_row<Value>(shard_, key), encode_claimed(row.value));
-        row.is_stored = true;
+  const auto put_changed = [&]<typename Value>(ClaimRows<Value>& rows) {
+    for (const auto& row : rows.all()) {
+      if (std::exchange(row->is_dirty, false)) {
+        batch.put(port::Family::meta, claim_row<Value>(shard_, row->key),
+                  encode_claimed(row->value));
+        row->is_stored = true;
       }
     }
   };
@@ -352,11 +318,11 @@ void Claims::emit(port::WriteBatch& batch) {
 }
 
 void Claims::visit_rows(const std::function<void(base::ByteView, base::ByteView)>& visit) const {
-  for (const auto& [key, row] : queues_) {
-    visit(key, encode_claimed(row.value));
+  for (const auto* const row : queues_.sorted()) {
+    visit(row->key, encode_claimed(row->value));
   }
-  for (const auto& [id, row] : decisions_) {
-    visit(id, encode_claimed(row.value));
+  for (const auto* const row : decisions_.sorted()) {
+    visit(row->key, encode_claimed(row->value));
   }
   if (seal_.has_value()) {
     visit({}, encode_claimed(ClaimQueue{*seal_}));

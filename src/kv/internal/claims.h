@@ -9,13 +9,16 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "codec/past.h"
+#include "codec/transaction.h"
+#include "kv/internal/claim_rows.h"
 #include "model/ids.h"
 #include "port/engine.h"
 
+#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -23,13 +26,26 @@
 
 namespace ostraka::kv {
 
+// The identifier of a transaction: one byte too long for a string without an allocation.
+class ClaimId {
+ public:
+  ClaimId() = default;
+  explicit ClaimId(base::ByteView id) { id.copy(bytes_.data(), bytes_.size()); }
+
+  [[nodiscard]] base::ByteView view() const { return {bytes_.data(), bytes_.size()}; }
+  friend bool operator==(const ClaimId& a, base::ByteView b) { return a.view() == b; }
+
+ private:
+  std::array<char, codec::kTransactionIdBytes> bytes_ = {};
+};
+
 struct KeyClaim {
-  std::string id;
+  ClaimId id;
   bool is_passing = false;
   std::int64_t since = 0;     // its rank in the queue: the lower, the older
   std::int64_t heard_ms = 0;  // log time from which its lease counts
   // From here on: of one that is staged. It ends only by the decision.
-  std::string name = {};         // codec::TransactionName
+  base::Buffer name = {};        // codec::TransactionName; the keys of a stage share it
   std::uint64_t version = 0;     // of the entry that staged it
   std::string writes = {};       // a command; empty when the key was only read
   std::uint64_t made_bytes = 0;  // of the value that they leave, which may be far more
@@ -40,6 +56,10 @@ struct KeyClaim {
 };
 
 using ClaimQueue = std::vector<KeyClaim>;
+
+[[nodiscard]] auto find_claim(auto& queue, base::ByteView id) {
+  return std::ranges::find_if(queue, [id](const KeyClaim& claim) { return claim.id == id; });
+}
 
 struct Decision {
   std::string name;
@@ -72,16 +92,6 @@ class Refusals {
 
 class Claims {
  public:
-  template <typename Value>
-  struct Row {
-    Value value = {};
-    std::size_t bytes = 0;
-    bool is_dirty = false;
-    bool is_stored = false;  // or will be, with the batch
-  };
-  template <typename Value>
-  using Rows = std::map<std::string, Row<Value>, std::less<>>;
-
   explicit Claims(model::ShardId shard) : shard_(shard) {}
 
   [[nodiscard]] bool has_claims() const { return !queues_.empty() || seal_.has_value(); }
@@ -89,11 +99,16 @@ class Claims {
   [[nodiscard]] const ClaimQueue* find(base::ByteView key) const;
   [[nodiscard]] bool is_staged(base::ByteView key) const;
   // Lets `change` do what it likes with the queue of the key, which may be empty before and after.
-  void edit(base::ByteView key, const std::function<void(ClaimQueue&)>& change);
+  template <typename Change>
+  void edit(base::ByteView key, const Change& change) {
+    auto& row = queues_.find_or_add(key);
+    change(row.value);
+    after_change(row);
+  }
   // Out of its queue; none: it is not there.
   std::optional<KeyClaim> take(base::ByteView key, base::ByteView id);
   // By key.
-  [[nodiscard]] const Rows<ClaimQueue>& queues() const { return queues_; }
+  [[nodiscard]] const ClaimRows<ClaimQueue>& queues() const { return queues_; }
 
   // The claim of all keys.
   [[nodiscard]] const std::optional<KeyClaim>& seal() const { return seal_; }
@@ -104,7 +119,7 @@ class Claims {
   void decide(base::ByteView id, Decision decision);
   void forget(base::ByteView id);
   // By identifier; that of a witness has the key behind it.
-  [[nodiscard]] const Rows<Decision>& decisions() const { return decisions_; }
+  [[nodiscard]] const ClaimRows<Decision>& decisions() const { return decisions_; }
 
   // The same on every replica.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -128,26 +143,17 @@ class Claims {
   Refusals refusals;
 
  private:
-  // Of the keys with one hash. Most searches end here: the tree is wanted for its order, and a walk
-  // down it costs more than all else of a claim.
-  struct Shortcut {
-    std::size_t keys = 0;
-    std::optional<Rows<ClaimQueue>::iterator> last = {};  // that was added, while it is there
-  };
-  static constexpr std::size_t kShortcuts = 512;
-
-  [[nodiscard]] static std::size_t shortcut_of(base::ByteView key);
   [[nodiscard]] base::Status read_rows(port::Engine& engine, model::ShardId from);
+  template <typename Row>
+  void note_changed(Row& row);
   template <typename Value>
-  void note_changed(const std::string& key, Row<Value>& row);
-  template <typename Value>
-  typename Rows<Value>::iterator erase(Rows<Value>& rows, typename Rows<Value>::iterator row);
+  void erase(ClaimRows<Value>& rows, typename ClaimRows<Value>::Row& row);
+  void after_change(ClaimRows<ClaimQueue>::Row& row);
   [[nodiscard]] std::string encode_refusals() const;
 
   const model::ShardId shard_;
-  Rows<ClaimQueue> queues_;
-  std::vector<Shortcut> shortcuts_;  // none before the first claim
-  Rows<Decision> decisions_;
+  ClaimRows<ClaimQueue> queues_;
+  ClaimRows<Decision> decisions_;
   std::optional<KeyClaim> seal_;
   std::vector<std::string> removed_;  // rows that the engine has
   std::size_t bytes_ = 0;

@@ -32,11 +32,10 @@ bool is_drained(const ShardState& state, std::int64_t until_ms) {
   };
   return !state.extent.bounds().has_value() ||
          (!(claims.seal().has_value() && is_staged(*claims.seal())) &&
-          std::ranges::none_of(
-              claims.queues(),
-              [&](const auto& row) { return is_staged(row.second.value.front()); }) &&
-          std::ranges::none_of(claims.decisions(), [until_ms](const auto& row) {
-            return row.second.value.is_committed && row.second.value.taken_ms < until_ms;
+          std::ranges::none_of(claims.queues().all(),
+                               [&](const auto& row) { return is_staged(row->value.front()); }) &&
+          std::ranges::none_of(claims.decisions().all(), [until_ms](const auto& row) {
+            return row->value.is_committed && row->value.taken_ms < until_ms;
           }));
 }
 

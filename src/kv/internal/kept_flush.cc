@@ -21,7 +21,7 @@ codec::Moment KeptFlush::moment_in(codec::EntryReader commands) const {
     codec::Operation first;
     if (codec::CommandReader(command).next(first).value_or(false) &&
         first.code == codec::OpCode::seal && (first.flags & kFlushes) == kFlushes &&
-        first.key2 == seal->name && !seal->writes.empty()) {
+        first.key2 == seal->name.view() && !seal->writes.empty()) {
       return Past::bounded(first.number);
     }
   }

@@ -123,8 +123,8 @@ bool PastReads::is_undecided(const codec::Operation& operation, codec::Moment mo
     return true;
   }
   if (codec::is_about_many(operation.code)) {
-    return std::ranges::any_of(
-        claims.queues(), [&](const auto& row) { return may_write(row.second.value.front()); });
+    return std::ranges::any_of(claims.queues().all(),
+                               [&](const auto& row) { return may_write(row->value.front()); });
   }
   return !codec::visit_keys(operation, [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
     const ClaimQueue* const queue = claims.find(key);

@@ -7,7 +7,6 @@
 #include "versioned/key.h"
 
 #include <algorithm>
-#include <functional>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -158,7 +157,7 @@ bool Steps::has_turn(base::ByteView key, base::ByteView id) const {
   if (queue == nullptr) {
     return true;
   }
-  const auto own = std::ranges::find(*queue, id, &KeyClaim::id);
+  const auto own = find_claim(*queue, id);
   return own == queue->begin() || own == queue->end() ||
          std::all_of(queue->begin(), std::next(own),
                      [](const KeyClaim& c) { return c.is_passing; });
@@ -168,18 +167,17 @@ bool Steps::has_turn(base::ByteView key, base::ByteView id) const {
 // stays in front: it waits for nobody.
 void Steps::claim(const Operation& operation, Writer& out) {
   const auto rank = [](const KeyClaim& each) {
-    return std::tuple(!each.is_staged(), each.since, base::ByteView(each.id));
+    return std::tuple(!each.is_staged(), each.since, each.id.view());
   };
   bool is_full = false;
   state_.claims.edit(operation.key, [&](ClaimQueue& queue) {
-    if (const auto own = std::ranges::find(queue, operation.value, &KeyClaim::id);
-        own != queue.end()) {
+    if (const auto own = find_claim(queue, operation.value); own != queue.end()) {
       own->heard_ms = now_ms();
       return;
     }
     is_full = queue.size() >= kClaimsMax || state_.claims.bytes() > kClaimedBytesMax;
     if (!is_full) {
-      KeyClaim added{.id = std::string(operation.value),
+      KeyClaim added{.id = ClaimId(operation.value),
                      .is_passing = (operation.flags & codec::kClaimPassing) != 0,
                      .since = operation.number,
                      .heard_ms = now_ms()};
@@ -248,7 +246,9 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   out.raw(tried.results);
   const auto more_lease_ms = std::clamp<std::int64_t>(command.front().number, 0, kMoreLeaseMaxMs);
   const model::KeyspaceId keyspace = state_.extent.bounds()->keyspace;
-  for (auto& [key, staged] : tried.keys) {
+  const base::Buffer shared_name = base::Buffer::copy(encoded);
+  for (Tried::Key& staged : tried.keys) {
+    const base::ByteView key = staged.key;
     codec::CommandBuilder& writes = staged.writes;
     // Its expiry would be a write that the transaction has not seen: reads have to wait, too.
     OSTRAKA_ASSIGN(const bool expires,
@@ -256,29 +256,51 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
     if (expires) {
       writes.add({.code = OpCode::at_time, .keyspace = keyspace, .key = key});
     }
-    const auto put_in_front = [&](ClaimQueue& queue) {
-      KeyClaim& own = queue.empty() ? queue.emplace_back() : queue.front();
-      own = {.id = name->id,
-             .heard_ms = now_ms() + more_lease_ms,
-             .name = std::string(encoded),
-             .version = version.value(),
-             .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
-             .made_bytes = staged.made_bytes,
-             .moment = state_.past.now()};
+    state_.claims.edit(key, [&](ClaimQueue& queue) {
+      KeyClaim own{.id = ClaimId(name->id),
+                   .heard_ms = now_ms() + more_lease_ms,
+                   .name = shared_name,
+                   .version = version.value(),
+                   .writes = writes.operation_count() == 0 ? std::string() : writes.take(),
+                   .made_bytes = staged.made_bytes,
+                   .moment = state_.past.now()};
       if (has_witness && key == name->anchor.key) {
         own.keys = command.front().value;
       }
-    };
-    state_.claims.edit(key, std::cref(put_in_front));  // a copy would be an allocation
+      if (queue.empty()) {
+        queue.push_back(std::move(own));
+      } else {
+        queue.front() = std::move(own);
+      }
+    });
     note_changed(key);  // who waits for an element has to meet the claim, should it stay
   }
   return {};
+}
+
+std::vector<Steps::Tried::Key> Steps::keys_of(Command operations) {
+  std::vector<base::ByteView> names;
+  names.reserve(operations.size());
+  for (const Operation& operation : operations) {
+    if (!codec::has_no_key(operation.code) && operation.code != OpCode::at_time) {
+      names.push_back(operation.key);
+    }
+  }
+  std::ranges::sort(names);
+  names.erase(std::ranges::unique(names).begin(), names.end());
+  std::vector<Tried::Key> keys;
+  keys.reserve(names.size());
+  for (const base::ByteView name : names) {
+    keys.push_back({.key = name});
+  }
+  return keys;
 }
 
 // Answers as the operations will when they are done: nobody else changes the keys until then, and
 // each keeps the time at which it was tried.
 base::Result<Steps::Tried> Steps::try_out(Command operations) {
   Tried tried;
+  tried.keys = keys_of(operations);
   Writer out(tried.results);
   const base::WallTime present = state_.applied.log_time;
   base::WallTime time = present;
@@ -311,7 +333,8 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
     if (codec::has_no_key(operation.code)) {
       continue;
     }
-    auto& [writes, made_bytes] = tried.keys[operation.key];
+    auto& [key, writes, made_bytes] =
+        *std::ranges::lower_bound(tried.keys, operation.key, {}, &Tried::Key::key);
     made_bytes += more_bytes;
     if (codec::is_read(operation.code) || codec::is_guard(operation.code)) {
       continue;
@@ -483,11 +506,12 @@ base::Status Steps::release(const Operation& operation, model::LogIndex version)
     return {};
   }
   if (!own->keys.empty()) {  // else those that are still staged would take it for aborted
-    state_.claims.decide(record_of(own->id, operation.key, true), {.name = std::move(own->name),
-                                                                   .is_committed = true,
-                                                                   .taken_ms = now_ms(),
-                                                                   .keys = std::move(own->keys),
-                                                                   .moment = operation.number});
+    state_.claims.decide(record_of(own->id.view(), operation.key, true),
+                         {.name = std::string(own->name.view()),
+                          .is_committed = true,
+                          .taken_ms = now_ms(),
+                          .keys = std::move(own->keys),
+                          .moment = operation.number});
   }
   const std::string& writes = own->writes;
   const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);
@@ -526,47 +550,6 @@ void Steps::note_changed(base::ByteView key) {
   versioned::append_prefix(stored, state_.prefix(state_.extent.bounds()->keyspace));
   state_.extent.append_position(stored, key);
   state_.awaited.note(stored);
-}
-
-Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
-  Unfinished found;
-  const Claims& claims = state_.claims;
-  found.is_anything_left = claims.has_claims() || !claims.decisions().empty();
-  if (state_.extent.frozen() || (claims.has_claims() && !state_.extent.bounds().has_value())) {
-    return found;  // the neighbour takes all of it, or it is looked at again after the thaw
-  }
-  const std::int64_t overdue = now.as_milliseconds() - codec::kClaimLeaseMs;
-  for (const auto& [key, row] : claims.queues()) {
-    for (const KeyClaim& claim : row.value) {
-      auto& kind = claim.is_staged() ? found.staged : found.lapsed;
-      const std::string& who = claim.is_staged() ? claim.name : claim.id;
-      const bool ends_with_seal = claims.seal().has_value() && claims.seal()->id == claim.id;
-      if (claim.heard_ms <= overdue && !ends_with_seal &&
-          (kind.size() < max || kind.contains(who))) {
-        kind[who].push_back({.keyspace = state_.extent.bounds()->keyspace, .key = key});
-      }
-    }
-  }
-  if (const std::optional<KeyClaim>& seal = claims.seal();
-      seal.has_value() && seal->heard_ms <= now.as_milliseconds() - codec::kSealLeaseMs) {
-    const model::ShardBounds& bounds = *state_.extent.bounds();
-    found.staged[seal->name].push_back({.keyspace = bounds.keyspace, .key = bounds.lower});
-  }
-  for (const auto& [id, row] : claims.decisions()) {
-    const Decision& decision = row.value;
-    if (decision.taken_ms > overdue || found.committed.size() + found.aborted.size() >= max) {
-      continue;
-    }
-    if (decision.is_committed) {
-      found.committed[decision.name] = {
-          .keys = codec::decode_key_names(decision.keys).value_or(std::vector<codec::KeyName>()),
-          .moment = decision.moment};
-    } else if (const auto name = codec::decode_name(decision.name);
-               name.has_value() && name->deadline_ms < now.as_milliseconds()) {
-      found.aborted.push_back(decision.name);
-    }
-  }
-  return found;
 }
 
 }  // namespace ostraka::kv

@@ -16,10 +16,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <map>
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 namespace ostraka::kv {
 
@@ -47,6 +47,7 @@ class Steps {
   // Of one read command.
   struct Reading {
     bool heeds_claims = true;
+    bool is_in_log = false;  // every replica has to name the same key in the way
     // A walk does not wait for what was staged later.
     std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
     base::ByteView id = {};  // of a transaction, whose own seal is not in its way
@@ -64,10 +65,11 @@ class Steps {
  private:
   struct Tried {
     struct Key {
-      codec::CommandBuilder writes;
+      base::ByteView key;
+      codec::CommandBuilder writes = {};
       std::size_t made_bytes = 0;
     };
-    std::map<base::ByteView, Key> keys;
+    std::vector<Key> keys;  // in their order
     std::string results;
     bool has_failed_write = false;
   };
@@ -97,6 +99,7 @@ class Steps {
   // steps.cc
   void claim(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status stage(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] static std::vector<Tried::Key> keys_of(Command operations);
   [[nodiscard]] base::Result<Tried> try_out(Command operations);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] base::Status release(const Operation& operation, model::LogIndex version);

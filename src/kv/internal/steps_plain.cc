@@ -39,16 +39,19 @@ std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
     return std::nullopt;  // it passes by what is staged
   }
   const bool reads = codec::is_read(code);
+  std::optional<base::ByteView> found;
   if (codec::is_about_many(code)) {
-    for (const auto& [key, row] : state_.claims.queues()) {
-      const KeyClaim& first = row.value.front();
+    for (const auto& row : state_.claims.queues().all()) {
+      const KeyClaim& first = row->value.front();
       if (reads ? !first.writes.empty() && first.version <= reading.horizon : first.is_staged()) {
-        return key;
+        found = std::min<base::ByteView>(row->key, found.value_or(row->key));
+        if (!reading.is_in_log) {
+          break;
+        }
       }
     }
-    return std::nullopt;
+    return found;
   }
-  std::optional<base::ByteView> found;
   codec::visit_keys(operation, [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
     const ClaimQueue* const queue = state_.claims.find(key);
     if (queue != nullptr && (reads ? !queue->front().writes.empty() : !queue->front().is_passing)) {
@@ -133,7 +136,7 @@ base::Status Steps::execute_plain(Command command, model::LogIndex version, Writ
     }
   }
   for (const Operation& operation : command) {
-    if (const auto key = key_in_the_way(operation, Reading()); key.has_value()) {
+    if (const auto key = key_in_the_way(operation, {.is_in_log = true}); key.has_value()) {
       note_refusal(command, state_.claims.refusals.add());
       codec::write_refusal(refusal_for(key), out);
       return {};

@@ -13,7 +13,7 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
   const Operation& step = command.front();
   const auto name = codec::decode_name(step.key2);
   const std::optional<KeyClaim>& present = state_.claims.seal();
-  const bool is_own = present.has_value() && present->name == step.key2;
+  const bool is_own = present.has_value() && present->name.view() == step.key2;
   if (!name.has_value()) {
     out.failure(codec::Failure::bad_arguments);
     return {};
@@ -29,15 +29,15 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
     codec::write_refusal(refusal_for(base::ByteView()), out);
     return {};
   }
-  KeyClaim own = present.value_or(KeyClaim{.id = name->id,
+  KeyClaim own = present.value_or(KeyClaim{.id = ClaimId(name->id),
                                            .heard_ms = now_ms(),
-                                           .name = std::string(step.key2),
+                                           .name = base::Buffer::copy(step.key2),
                                            .moment = state_.past.now()});
   const Operation flush{.code = codec::OpCode::flush_keyspace, .keyspace = step.keyspace};
   own.writes = (step.flags & codec::kSealKeeps) != 0 ? "" : codec::command_of({&flush, 1});
   state_.claims.set_seal(*state_.batch, std::move(own));
   const bool is_drained = std::ranges::none_of(
-      state_.claims.queues(), [](const auto& row) { return row.second.value.front().is_staged(); });
+      state_.claims.queues().all(), [](const auto& row) { return row->value.front().is_staged(); });
   for (std::size_t i = 0; i < command.size(); ++i) {
     out.array(4);
     out.bytes(state_.extent.bounds()->lower);
@@ -63,9 +63,9 @@ base::Status Steps::end_seal(const Operation& step, base::ByteView id, model::Lo
   }
   state_.write_at(state_.past.now());
   std::vector<std::string> staged;
-  for (const auto& [key, row] : state_.claims.queues()) {
-    if (row.value.front().id == id) {
-      staged.push_back(key);
+  for (const auto* const row : state_.claims.queues().sorted()) {
+    if (row->value.front().id == id) {
+      staged.push_back(row->key);
     }
   }
   for (const std::string& key : staged) {
