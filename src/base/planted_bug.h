@@ -96,6 +96,7 @@
   X(replica, log_time_waits, "log time stands still while the leader's clock is behind it")        \
   X(replica, late_expiry, "a key is shown until some entry happens to end its time")               \
   X(replica, clock_rates_ignored, "a promise counts however fast the voter's clock runs")          \
+  X(replica, fence_misses_step, "a wall clock that makes a step is followed until others answer")  \
   X(replica, clock_gap_ignored, "a lease goes on where it was when the machine was suspended")     \
   X(replica, sleeper_speaks, "a replica that slept helps a new leader within its node's promise")  \
   X(replica, full_for_ever, "a disk that was full once stays so")                                  \

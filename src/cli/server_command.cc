@@ -70,6 +70,10 @@ class ServerCommand final : public Command {
         "--dead-after", flags_.dead_after,
         "Silence, in seconds or as 30s or 5m, until a node is given up and its copies of "
         "shards are made good on others (300)");
+    app->add_option(
+        "--clock-offset-ms", flags_.clock_offset_ms,
+        "By how much this node's clock may differ from a majority's before it is fenced "
+        "and their time is used; 0 = no bound (500)");
     app->footer(
         "A flag overrides the same key of --config. Stops cleanly on SIGTERM and Ctrl-C; SIGHUP "
         "reads\n"

@@ -146,6 +146,7 @@ ostraka_module(
     internal/sorted_operations.h
     internal/sorted_set.h
     internal/split.h
+    internal/claim_rows.h
     internal/claims.h
     internal/overlay.h
     internal/steps.h
@@ -177,6 +178,7 @@ ostraka_module(
     collection_model_test.cc
     collection_test.cc
     field_expiry_model_test.cc
+    claim_rows_test.cc
     field_expiry_test.cc
     gate_model_test.cc
     gate_test.cc

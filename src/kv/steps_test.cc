@@ -498,6 +498,23 @@ TEST_F(StepsTest, AReplayGivesTheSameClaims) {
   EXPECT_EQ(get("k"), "\"12\"");
 }
 
+// A restart reads them in another order than that in which they came.
+TEST_F(StepsTest, TheOrderOfClaimsInMemoryShowsInNoResultAndNoHash) {
+  shard->run({stage(two), on(OpCode::set, "z", "1")});
+  shard->run({stage(one), on(OpCode::set, "a", "1")});
+  const auto key_in_the_way = [this] {
+    std::string results;
+    const std::string walk = command({on(OpCode::set, "k", "1"), on(OpCode::count, {})});
+    EXPECT_TRUE(shard->machine().begin_trial({}).value()->execute(walk, results).has_value());
+    return codec::read_refusal(results).value().key;
+  };
+  const std::uint64_t hash = shard->hash();
+  EXPECT_EQ(key_in_the_way(), "a");
+  restart_from_engine();
+  EXPECT_EQ(shard->hash(), hash);
+  EXPECT_EQ(key_in_the_way(), "a");
+}
+
 TEST_F(StepsTest, ASealTurnsAllAwayLetsWhatIsStagedEndAndKeepsTheBounds) {
   const Who flusher('f', {}, true);
   const Who rival('r', {}, true);

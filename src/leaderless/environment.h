@@ -35,6 +35,8 @@ class Host {
   virtual ~Host() = default;
   // Of the cluster; empty while they are not known.
   [[nodiscard]] virtual const std::vector<model::Member>& members() const = 0;
+  // For stamps and deadlines: the clock of the node, unless the node has found that wrong.
+  [[nodiscard]] virtual base::WallTime wall() = 0;
   // Makes all that the engine has durable. Never calls back from within.
   virtual void checkpoint(std::move_only_function<void(base::Status)> on_done) = 0;
   // The disk has room beside its reserve.

@@ -42,6 +42,19 @@ TEST_F(ClockReportTest, ALogTimeThatIsAheadIsToldOnceAndWhenItIsOver) {
   EXPECT_THAT(look(), IsEmpty());
 }
 
+TEST_F(ClockReportTest, AFenceIsToldOnceAndWhenItIsOver) {
+  const auto look_at = [this](replica::ClockStanding standing, std::int64_t correction_ms) {
+    report.look(replica::FenceStatus{.standing = standing, .correction_ms = correction_ms});
+    return std::exchange(lines.told, {});
+  };
+  using enum replica::ClockStanding;
+  EXPECT_THAT(look_at(trusted, 0), IsEmpty());
+  EXPECT_THAT(look_at(fenced, -2500), ElementsAre(HasSubstr("2.5 s ahead of the time of a major")));
+  EXPECT_THAT(look_at(fenced, -2600), IsEmpty());
+  EXPECT_THAT(look_at(trusted, 0), ElementsAre(HasSubstr("is used again")));
+  EXPECT_THAT(look_at(doubted, 7000), ElementsAre(HasSubstr("7.0 s behind the time from before")));
+}
+
 TEST_F(ClockReportTest, AClockAheadOfTheOthersIsTold) {
   status.log_time_ahead = base::Duration::milliseconds(-20'000);
   status.protocol.leader = model::NodeId(2);

@@ -38,6 +38,7 @@
 
 namespace ostraka::replica {
 
+class ClockFence;
 class NodeLeases;
 class NodePromises;
 
@@ -110,6 +111,8 @@ struct Parts {
   // Both or none; without them each read wakes a shard. `peers` is `promises` then.
   NodePromises* promises = nullptr;
   NodeLeases* leases = nullptr;
+  // Null: a shard with one voter follows the clock of its node wherever it goes.
+  ClockFence* fence = nullptr;
 };
 
 // What this node found out about another's monotonic clock.

@@ -112,6 +112,7 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.number("copy-mb", out.copy_mb);
   table.text_or_number("raise-version-after", out.raise_version_after);
   table.text("label", out.label);
+  table.number("clock-offset-ms", out.clock_offset_ms);
   table.text_or_number("dead-after", out.dead_after);
   table.text("redis-cluster", out.redis_cluster);
   if (std::string problem = table.problem(); !problem.empty()) {

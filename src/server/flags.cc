@@ -186,6 +186,18 @@ base::Result<base::Duration> parse_silence(std::string_view text) {
   return base::Duration::seconds(number * unit);
 }
 
+base::Result<base::Duration> check_clock_offset(std::int64_t ms) {
+  // Less cannot be told by clocks that are read in milliseconds; with twice as much between two
+  // shards, transactions over them have no moment.
+  constexpr std::int64_t kOffsetMsMin = 10;
+  constexpr std::int64_t kOffsetMsMax = 5000;
+  if (ms != 0 && (ms < kOffsetMsMin || ms > kOffsetMsMax)) {
+    return std::unexpected(bad(fmt::format("--clock-offset-ms {}: from {} to {}, or 0 for no bound",
+                                           ms, kOffsetMsMin, kOffsetMsMax)));
+  }
+  return base::Duration::milliseconds(ms);
+}
+
 base::Status settle_placement(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.labels, parse_pairs("label", flags.label.value_or(""),
                                          "LABEL=VALUE (example: zone=a,host=m7)"));
@@ -211,6 +223,9 @@ base::Status settle_amounts(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.scrub_bytes, mebibytes("scrub-mb", flags.scrub_mb, 0, 1 << 10));
   OSTRAKA_ASSIGN(out.copy_bytes, mebibytes("copy-mb", flags.copy_mb, 0, 1 << 14));
   OSTRAKA_ASSIGN(out.raise_version_after, parse_patience(flags.raise_version_after.value_or("60")));
+  if (flags.clock_offset_ms.has_value()) {
+    OSTRAKA_ASSIGN(out.clock_offset_max, check_clock_offset(*flags.clock_offset_ms));
+  }
   return settle_placement(flags, out);
 }
 
@@ -313,6 +328,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.copy_mb, given.copy_mb);
   take(out.raise_version_after, given.raise_version_after);
   take(out.label, given.label);
+  take(out.clock_offset_ms, given.clock_offset_ms);
   take(out.dead_after, given.dead_after);
   take(out.redis_cluster, given.redis_cluster);
   return out;
@@ -343,6 +359,7 @@ base::Result<Settings> settle(const Flags& flags) {
                .copy_bytes = {},
                .raise_version_after = {},
                .labels = {},
+               .clock_offset_max = {},
                .dead_after = {},
                .redis_cluster = {},
                .insecure = flags.insecure.value_or(false)};

@@ -50,8 +50,9 @@ struct Flags {
   std::optional<std::int64_t> copy_mb = {};
   std::optional<std::string> raise_version_after = {};  // minutes, or never
   std::optional<std::string> label = {};                // LABEL=VALUE,…
-  std::optional<std::string> dead_after = {};           // seconds, or as 30s, 5m
-  std::optional<std::string> redis_cluster = {};        // NAME=HOST:PORT,…
+  std::optional<std::int64_t> clock_offset_ms = {};
+  std::optional<std::string> dead_after = {};     // seconds, or as 30s, 5m
+  std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
 };
 
 // Whether nodes encrypt what they say to each other.
@@ -103,7 +104,8 @@ struct Settings {
   std::optional<std::size_t> copy_bytes;
   std::optional<base::Duration> raise_version_after;  // absent = never
   std::map<std::string, std::string> labels;
-  std::optional<base::Duration> dead_after;  // absent = the default
+  std::optional<base::Duration> clock_offset_max;  // absent = the default
+  std::optional<base::Duration> dead_after;        // absent = the default
   std::map<std::string, std::string> redis_cluster;
   bool insecure = false;
 };

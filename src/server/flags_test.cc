@@ -167,6 +167,15 @@ TEST(Flags, AClusterVersionWaitsForMinutesOrForEver) {
   EXPECT_EQ(settle({.raise_version_after = "never"})->raise_version_after, std::nullopt);
 }
 
+TEST(Flags, TheBoundOfClocksIsOffOrOneThatCanBeMeasured) {
+  for (const std::int64_t wrong : {-1, 9, 5001}) {
+    EXPECT_NE(refusal({.clock_offset_ms = wrong}).find("from 10 to 5000"), std::string::npos);
+  }
+  EXPECT_EQ(settle({.clock_offset_ms = 0})->clock_offset_max, base::Duration());
+  EXPECT_EQ(settle({.clock_offset_ms = 10})->clock_offset_max, base::Duration::milliseconds(10));
+  EXPECT_FALSE(settle({})->clock_offset_max.has_value());
+}
+
 TEST(Flags, ListeningBeyondLoopbackNeedsSecrets) {
   EXPECT_NE(refusal({.redis = "0.0.0.0:6379"}).find("--insecure"), std::string::npos);
   EXPECT_NE(refusal({.http = "10.0.0.1:80"}).find("--insecure"), std::string::npos);

@@ -40,6 +40,7 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   // An exact schedule counts its entries, unless it is about versions.
   options.raises_version =
       scenario.steps.empty() || options.first_release > 0 || !scenario.keyspaces.empty();
+  options.fences_clocks = take_number(more, "fence", 1) != 0;
   options.dead_after = Duration::milliseconds(take_number(more, "dead_after_ms", 0));
   // The entries that ask for it would move exact schedules, and the seeds that catch a bug.
   const bool is_free =

@@ -294,6 +294,7 @@ std::unique_ptr<Workload> make_known(World& world, const std::string& name, Para
     internal::ExpiryOptions options;
     options.clients = take_count(rest, "clients", options.clients);
     options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+    options.database = take_count(rest, "database", 0);
     options.ttl_min_ms = take_number(rest, "ttl_min_ms", options.ttl_min_ms);
     options.ttl_max_ms = take_number(rest, "ttl_max_ms", options.ttl_max_ms);
     options.slack_ms = take_number(rest, "slack_ms", options.slack_ms);

@@ -228,6 +228,9 @@ node::Options World::node_options(const std::string& name) {
   if (options_.session_expiry > Duration{}) {
     options.store.sessions.expiry_ms = options_.session_expiry.as_milliseconds();
   }
+  if (!options_.fences_clocks) {
+    options.store.clock_offset_max = {};
+  }
   if (options_.dead_after > Duration{}) {
     options.dead_after = options_.dead_after;
   }

@@ -60,6 +60,8 @@ struct WorldOptions {
   std::uint32_t first_release = 0;
   // The cluster version is raised as soon as all know the next one; else never.
   bool raises_version = true;
+  // False: each node follows its own clock wherever it goes.
+  bool fences_clocks = true;
   // A silent node is given up after so long; zero = as shipped.
   base::Duration dead_after;
   // After so many entries a shard's leader asks for a hash of everybody's state; 0 = never.

@@ -61,6 +61,10 @@ std::vector<model::ShardId> Store::shards() const { return impl_->shards(); }
 
 const std::vector<model::Member>& Store::members() const { return impl_->members(); }
 
+base::WallTime Store::wall() { return impl_->wall(); }
+
+replica::FenceStatus Store::clock_status() const { return impl_->clock_status(); }
+
 Standing Store::introduce(const model::Member& node) { return impl_->introduce(node); }
 
 void Store::checkpoint(std::move_only_function<void(base::Status)> on_done) {

@@ -24,6 +24,7 @@
 #include "port/script.h"
 #include "protocol/core/protocol.h"
 #include "protocol/engines/engines.h"
+#include "replica/clock_fence.h"
 #include "replica/listener.h"
 #include "replica/options.h"
 #include "replica/replica.h"
@@ -107,6 +108,10 @@ struct Options {
   std::uint64_t scrub_bytes_per_second = 4U << 20;
   base::Duration scrub_interval = base::Duration::seconds(86'400);  // from begin to begin
   unsigned scrub_lane = 3;
+
+  // A wall clock that differs by more from a majority's is fenced; zero = never. Higher: keys may
+  // expire so much too early; lower: clocks without a good time service are fenced all the time.
+  base::Duration clock_offset_max = base::Duration::milliseconds(500);
 };
 
 // Bytes; both 0 while they are not known.
@@ -185,6 +190,7 @@ struct StoreStatus {
   port::EngineStats engine;
   SharedBytes shared;  // in use
   SharedBytes shared_max;
+  replica::FenceStatus clock;
 };
 
 // What a copy has, also when nobody leads its shard.
@@ -254,6 +260,9 @@ class Store final {
   // Whoever may be a member of some shard, sorted by id: of every configuration that may be in
   // force, and who introduced itself. Empty while this node knows nobody.
   [[nodiscard]] const std::vector<model::Member>& members() const;
+  // This node's wall clock, or that of the other members while it is fenced (replica::ClockFence).
+  [[nodiscard]] base::WallTime wall();
+  [[nodiscard]] replica::FenceStatus clock_status() const;
   // A node of this cluster says who it is. One that entered while this node was away becomes known.
   // Requires an identifier and an address.
   [[nodiscard]] Standing introduce(const model::Member& node);

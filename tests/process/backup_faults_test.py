@@ -168,7 +168,7 @@ def check_database_that_moves(folder, source, target):
 
 
 def check_clock_far_ahead(folder, target):
-    with Cluster(3) as cluster:
+    with Cluster(3, flags=["--clock-offset-ms", "0"]) as cluster:
         clocks = {node.name: ClockShift(node) for node in cluster.nodes}
         cluster.start_all()
         wait_for_backups(cluster)

@@ -60,9 +60,7 @@ struct Context {
           Shelf::Signals signals);
 
   [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
-  [[nodiscard]] std::int64_t wall_ms() const {
-    return environment.executor.wall_now().as_milliseconds();
-  }
+  [[nodiscard]] std::int64_t wall_ms() const { return environment.host.wall().as_milliseconds(); }
   [[nodiscard]] model::NodeId self() const { return environment.self; }
   // Null when there is none.
   [[nodiscard]] Keyspace* find(model::KeyspaceId id);

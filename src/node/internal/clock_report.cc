@@ -34,6 +34,25 @@ void ClockReport::look(const replica::Status& status) {
   }
 }
 
+void ClockReport::look(const replica::FenceStatus& fence) {
+  if (std::exchange(is_fenced_, fence.is_fenced()) == fence.is_fenced()) {
+    return;
+  }
+  if (!is_fenced_) {
+    log_.write(LogLevel::info,
+               "this node's clock agrees with the other members' and is used again");
+    return;
+  }
+  log_.write(LogLevel::warning,
+             fmt::format("this node's clock is fenced: it is {:.1f} s {} {}, which leaderless "
+                         "keyspaces and shards with one copy use instead: check its time service",
+                         static_cast<double>(std::abs(fence.correction_ms)) / 1000,
+                         fence.correction_ms < 0 ? "ahead of" : "behind",
+                         fence.standing == replica::ClockStanding::fenced
+                             ? "the time of a majority of the members"
+                             : "the time from before its step"));
+}
+
 // Both sides of such a pair find it out, and say so.
 void ClockReport::look_at_peer(const replica::PeerClock& clock) {
   if (clock.differs && differing_.insert(clock.id).second) {

@@ -5,6 +5,7 @@
 
 #include "model/ids.h"
 #include "node/environment.h"
+#include "replica/clock_fence.h"
 #include "replica/replica.h"
 
 #include <cstdint>
@@ -22,6 +23,7 @@ class ClockReport {
 
   // Now and then, with the state of the replica here.
   void look(const replica::Status& status);
+  void look(const replica::FenceStatus& fence);
 
  private:
   void look_at_log_time(base::Duration ahead);
@@ -30,6 +32,7 @@ class ClockReport {
   Log& log_;
   NameOf name_of_;
   bool log_time_apart_ = false;
+  bool is_fenced_ = false;
   std::uint64_t looks_behind_ = 0;  // in a row, at which log time was behind the clock
   std::set<model::NodeId> differing_;
 };

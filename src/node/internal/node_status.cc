@@ -168,6 +168,10 @@ void storage_metrics(const NodeFacts& facts, MetricsText& out) {
             store->snapshots_installed);
     counter(out, "ostraka_data_replaced_total", "Times that damaged data was replaced",
             store->repairs);
+    gauge(out, "ostraka_clock_fenced", "1 while this node uses another time than its clock's",
+          store->clock.is_fenced() ? 1.0 : 0.0);
+    gauge(out, "ostraka_clock_correction_seconds", "The time that is used minus this node's clock",
+          static_cast<double>(store->clock.correction_ms) / 1000);
     counter(out, "ostraka_scrub_bytes_total", "Stored data read to find damage",
             store->scrub.bytes);
     counter(out, "ostraka_scrub_passes_total", "Times that all stored data was read",
@@ -311,6 +315,9 @@ std::string local_status_json(const NodeFacts& facts) {
   }
   if (facts.store.has_value()) {
     const std::optional<base::Error>& damage = facts.store->damage;
+    if (facts.store->clock.is_fenced()) {
+      out["clock"] = "fenced";
+    }
     out["damage"] = damage.has_value() ? Json(damage->context) : Json(nullptr);
     out["scrub_passes"] = facts.store->scrub.passes;
     out["scrub_progress"] = scrub_progress(*facts.store);

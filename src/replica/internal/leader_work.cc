@@ -40,7 +40,7 @@ void LeaderWork::resume() {
   env_.peer_clocks.ask();
   if (!env_.driver.leads()) {
     start();
-  } else if (env_.clock.wants_quorum(env_.driver.sample_clocks())) {
+  } else if (wants_clocks()) {
     on_leadership();  // the log time may have to make a step: first of all, as after an election
   } else {
     arm(env_.options.expiry_interval);
@@ -54,7 +54,7 @@ void LeaderWork::on_leadership() {
   asked_at_.reset();
   env_.peer_clocks.ask();
   env_.clock.begin_leadership();
-  if (env_.clock.wants_quorum(env_.driver.sample_clocks())) {
+  if (wants_clocks()) {
     ask_clocks();
   }
   tell_ready();
@@ -67,7 +67,7 @@ void LeaderWork::tick() {
     if (!told_ready_) {
       next = kAskAgain;
     }
-    if (env_.clock.wants_quorum(env_.driver.sample_clocks())) {
+    if (wants_clocks()) {
       count_clocks();
       ask_clocks();
     }
@@ -157,6 +157,19 @@ model::NodeId LeaderWork::heir(model::LogIndex above) const {
   return best;
 }
 
+// No other voter would outvote a wrong clock: the members of the cluster do. Those of the home
+// shard are its own.
+bool LeaderWork::leans_on_fence() const {
+  return env_.fence != nullptr && env_.shard != model::kHomeShard &&
+         env_.protocol.deciders().voters.size() == 1;
+}
+
+// A clock that has drifted out of bounds has taken the anchor along: it shows no step.
+bool LeaderWork::wants_clocks() const {
+  return env_.clock.wants_quorum(env_.driver.sample_clocks()) ||
+         (leans_on_fence() && env_.fence->wall_is_another());
+}
+
 void LeaderWork::ask_clocks() {
   const base::Instant now = env_.executor.now();
   if (!asked_at_ || now - *asked_at_ > kQuestionAge) {
@@ -197,6 +210,12 @@ void LeaderWork::count_clocks() {
   const model::Configuration& configuration = env_.protocol.deciders();
   const ClockSample sample = env_.driver.sample_clocks();
   clocks_[env_.self] = sample.wall;
+  if (leans_on_fence()) {
+    clocks_[env_.self] = env_.fence->wall();
+    if (env_.fence->awaits_verdict()) {
+      return;
+    }
+  }
   std::optional<WallRange> majority = majority_of(configuration.voters);
   if (majority && configuration.is_joint()) {
     const std::optional<WallRange> outgoing = majority_of(configuration.voters_outgoing);

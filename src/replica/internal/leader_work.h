@@ -11,6 +11,7 @@
 #include "model/membership.h"
 #include "port/executor.h"
 #include "protocol/core/protocol.h"
+#include "replica/clock_fence.h"
 #include "replica/internal/driver.h"
 #include "replica/internal/intake.h"
 #include "replica/internal/log_clock.h"
@@ -40,6 +41,7 @@ class LeaderWork {
     Intake& intake;
     LogClock& clock;
     PeerClocks& peer_clocks;
+    ClockFence* fence;  // may be null
     const Options& options;
   };
   explicit LeaderWork(const Environment& environment);
@@ -63,6 +65,8 @@ class LeaderWork {
   void arm(base::Duration from_now);
   void tick();
   void remove_expired();
+  [[nodiscard]] bool leans_on_fence() const;
+  [[nodiscard]] bool wants_clocks() const;
   void ask_clocks();
   void count_clocks();
   [[nodiscard]] bool has_everybody() const;  // every voter's clock is known

@@ -52,7 +52,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
       stale_reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.state_machine,
                     reads_, options_}),
       work_({parts_.shard, parts_.self, parts_.executor, *this, parts_.peers, *parts_.protocol,
-             *parts_.state_machine, intake_, clock_, peer_clocks_, options_}) {
+             *parts_.state_machine, intake_, clock_, peer_clocks_, parts_.fence, options_}) {
   if (parts_.shard == model::kHomeShard) {
     options_.sleep_after.reset();  // all nodes look into it all the time
   }

@@ -51,6 +51,9 @@ void Replica::Impl::on_read_index_reply(model::NodeId from, base::ByteView body)
   }
   if (reply->kind == ReadIndexKind::commit_index) {
     stale_reads_.on_reply(*reply);
+  } else if (reply->kind == ReadIndexKind::clock && parts_.fence != nullptr &&
+             ClockFence::is_own(reply->ticket)) {
+    parts_.fence->on_clock(from, reply->ticket, reply->wall);
   } else if (reply->kind == ReadIndexKind::clock) {
     work_.on_clock_reply(from, *reply);
   } else if (reply->kind == ReadIndexKind::sleep) {

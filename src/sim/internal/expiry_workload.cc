@@ -20,6 +20,7 @@ ExpiryWorkload::ExpiryWorkload(World& world, ExpiryOptions options)
     : ClientWorkload(world, "expiring"), options_(options) {
   for (std::uint32_t i = 0; i < options_.clients; ++i) {
     clients_.push_back(std::make_unique<Client>(world, "x" + std::to_string(i + 1), prng_.next()));
+    clients_.back()->use_database(options_.database);
   }
 }
 

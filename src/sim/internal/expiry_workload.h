@@ -19,6 +19,7 @@ namespace ostraka::sim::internal {
 
 struct ExpiryOptions {
   std::uint32_t clients = 4;
+  std::uint32_t database = 0;
   std::int64_t think_ms_max = 20;
   std::int64_t ttl_min_ms = 1000;
   std::int64_t ttl_max_ms = 4000;

@@ -28,6 +28,7 @@ Store::Impl::Impl(Environment environment, Options options)
       link_(environment_.transport),
       promises_(environment_.executor, link_, options_.protocol.lease, options_.seed),
       leases_(environment_.executor, link_, clocks_, options_.protocol),
+      fence_({options_.self, environment_.executor, link_, members_}, options_.clock_offset_max),
       sender_(*this),
       receiver_(*this),
       checkpointer_(
@@ -239,7 +240,8 @@ replica::Parts Store::Impl::parts_of(model::ShardId shard,
           .node_clocks = &clocks_,
           .awake = &awake_,
           .promises = &promises_,
-          .leases = &leases_};
+          .leases = &leases_,
+          .fence = &fence_};
 }
 
 base::Status Store::Impl::open_shard(model::ShardId shard,
@@ -343,6 +345,7 @@ void Store::Impl::stop() {
   silence_.stop();
   wake_queue_.stop();
   leases_.stop();
+  fence_.stop();
   for (auto& [shard, replica] : replicas_) {
     replica->stop();
   }
@@ -377,6 +380,7 @@ StoreStatus Store::Impl::status() const {
   status.scrub = scrubber_.status();
   status.shared = budgets_.used();
   status.shared_max = options_.shared;
+  status.clock = fence_.status();
   return status;
 }
 

@@ -49,6 +49,8 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] std::vector<model::ShardId> shards() const override;
   [[nodiscard]] bool is_deaf() const override { return deaf_; }
   [[nodiscard]] const std::vector<model::Member>& members() const { return members_; }
+  [[nodiscard]] base::WallTime wall() { return fence_.wall(); }
+  [[nodiscard]] replica::FenceStatus clock_status() const { return fence_.status(); }
   [[nodiscard]] Standing introduce(const model::Member& node);
   [[nodiscard]] StoreStatus status() const;
   bool on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
@@ -139,6 +141,8 @@ class Store::Impl final : public Context, public replica::Host {
   PeerLink link_;
   replica::NodePromises promises_;
   replica::NodeLeases leases_;
+  std::vector<model::Member> members_;
+  replica::ClockFence fence_;
   SnapshotSender sender_;
   SnapshotReceiver receiver_;
   Checkpointer checkpointer_;
@@ -151,7 +155,6 @@ class Store::Impl final : public Context, public replica::Host {
   StoreListener* listener_ = nullptr;
   replica::SessionListener* sessions_ = nullptr;
   Acquaintances acquaintances_;
-  std::vector<model::Member> members_;
   std::map<model::ShardId, std::unique_ptr<replica::Replica>> replicas_;
   std::unordered_map<std::uint64_t, replica::Replica*> by_id_;  // each message looks for one
   std::set<model::ShardId> pieces_;  // of them; their configurations hold identifiers only

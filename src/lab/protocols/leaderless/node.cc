@@ -31,10 +31,12 @@ constexpr base::Duration kRequestTime = base::Duration::seconds(1);
 // The log is never shortened, so the engine may begin empty in every life.
 class ClusterHost final : public product::Host {
  public:
-  explicit ClusterHost(const Cluster& cluster) : cluster_(cluster) {}
+  ClusterHost(const Cluster& cluster, port::Executor& executor)
+      : cluster_(cluster), executor_(executor) {}
   [[nodiscard]] const std::vector<model::Member>& members() const override {
     return cluster_.members();
   }
+  [[nodiscard]] base::WallTime wall() override { return executor_.wall_now(); }
   void checkpoint(std::move_only_function<void(base::Status)> /*never_done*/) override {}
   [[nodiscard]] bool has_room() const override { return true; }
   [[nodiscard]] bool is_damaged() const override { return false; }
@@ -42,6 +44,7 @@ class ClusterHost final : public product::Host {
 
  private:
   const Cluster& cluster_;
+  port::Executor& executor_;
 };
 
 // A client's message as a command, and its results as the answer.
@@ -128,8 +131,8 @@ class ServiceProcess final : public Process {
 
   ProcessId self_;
   std::shared_ptr<const Cluster> cluster_;
-  ClusterHost host_{*cluster_};
   StepExecutor executor_;
+  ClusterHost host_{*cluster_, executor_};
   sim_ports::SimDisk disk_;
   std::unique_ptr<port::FileSystem> files_ = disk_.open_process();
   std::unique_ptr<port::Engine> engine_ = engine_memory::open(*files_, executor_, {}).value();

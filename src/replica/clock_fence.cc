@@ -1,0 +1,189 @@
+#include "replica/clock_fence.h"
+
+#include "base/planted_bug.h"
+#include "model/shard.h"
+#include "replica/internal/read_index_frame.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <functional>
+#include <string>
+
+namespace ostraka::replica {
+namespace {
+
+constexpr std::size_t kWitnessesMax = 8;
+constexpr base::Duration kFenceInterval = base::Duration::seconds(1);
+// After a start the connections are not up yet.
+constexpr base::Duration kFenceAskAgain = base::Duration::milliseconds(20);
+// Longer: a shard with one copy serves nothing for longer when its node starts alone.
+constexpr base::Duration kVerdictPatience = base::Duration::seconds(1);
+constexpr base::Duration kAnswerAgeMax = base::Duration::milliseconds(2500);
+// Leaders number their questions from 1 on.
+constexpr std::uint64_t kFenceTicket = std::uint64_t{1} << 63U;
+// Of a clock that another node tells: differences of such cannot overflow.
+constexpr std::int64_t kWallMsMax = std::int64_t{1} << 60;
+
+std::int64_t whole_ms(base::Instant instant) {
+  return (instant - base::Instant()).as_milliseconds();
+}
+
+}  // namespace
+
+ClockFence::ClockFence(const Environment& environment, base::Duration offset_max)
+    : env_(environment),
+      offset_max_ms_(offset_max.as_milliseconds()),
+      timer_(environment.executor.make_timer([this] { tick(); })) {}
+
+base::WallTime ClockFence::wall() {
+  const base::WallTime own = env_.executor.wall_now();
+  if (offset_max_ms_ == 0 || is_stopped_) {
+    return own;
+  }
+  const base::Instant now = env_.executor.now();
+  watch(now, own.as_milliseconds() - whole_ms(now));
+  return standing_ < ClockStanding::doubted
+             ? own
+             : base::WallTime::from_milliseconds(whole_ms(now) + lead_);
+}
+
+bool ClockFence::wall_is_another() {
+  static_cast<void>(wall());  // so that the others are asked from now on
+  return standing_ >= ClockStanding::doubted;
+}
+
+bool ClockFence::awaits_verdict() const {
+  return is_watching_ &&
+         (standing_ == ClockStanding::unchecked || standing_ == ClockStanding::doubted) &&
+         env_.executor.now() - asking_since_ < kVerdictPatience;
+}
+
+FenceStatus ClockFence::status() const {
+  return {.standing = standing_,
+          .correction_ms = standing_ < ClockStanding::doubted ? 0 : lead_ - own_lead()};
+}
+
+std::int64_t ClockFence::own_lead() const {
+  return env_.executor.wall_now().as_milliseconds() - whole_ms(env_.executor.now());
+}
+
+// A step is seen at once. Until the next answers came, keys would have expired by it.
+void ClockFence::watch(base::Instant now, std::int64_t lead) {
+  const bool has_stepped = is_watching_ && standing_ < ClockStanding::doubted &&
+                           std::abs(lead - lead_) > offset_max_ms_ &&
+                           !planted(base::PlantedBug::replica_fence_misses_step);
+  if (is_watching_ && !has_stepped) {
+    return;
+  }
+  if (has_stepped) {
+    standing_ = ClockStanding::doubted;
+  } else {
+    lead_ = lead;
+  }
+  is_watching_ = true;
+  asking_since_ = now;
+  answers_.clear();  // it may be the monotonic clock that stood still
+  timer_->arm(now);
+  judge();
+}
+
+// Those that follow this node in the order of identifiers.
+std::vector<model::NodeId> ClockFence::witnesses() const {
+  const std::vector<model::Member>& members = env_.members;
+  const auto first = static_cast<std::size_t>(
+      std::ranges::upper_bound(members, env_.self, {}, &model::Member::id) - members.begin());
+  std::vector<model::NodeId> found;
+  for (std::size_t i = 0; i < members.size() && found.size() < kWitnessesMax; ++i) {
+    if (const model::NodeId id = members[(first + i) % members.size()].id; id != env_.self) {
+      found.push_back(id);
+    }
+  }
+  return found;
+}
+
+// Who has not answered may say anything: there is a verdict only when that would not change it.
+void ClockFence::judge() {
+  const std::vector<model::NodeId> asked = witnesses();
+  const std::size_t majority = (asked.size() + 1) / 2 + 1;
+  // Less to come back, so that a clock at the bound is not in and out all the time.
+  const std::int64_t bound =
+      standing_ == ClockStanding::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_;
+  const std::int64_t own = own_lead();
+  std::vector<Answer> ahead;
+  std::vector<Answer> behind;
+  std::size_t not_ahead = 0;
+  std::size_t not_behind = 0;
+  for (const model::NodeId id : asked) {
+    const auto found = answers_.find(id);
+    if (found == answers_.end()) {
+      continue;
+    }
+    const auto& [lead, error, asked_at] = found->second;
+    if (std::abs(lead - own) - error > bound) {
+      (lead > own ? ahead : behind).push_back(found->second);
+    }
+    not_ahead += lead - own + error <= bound ? 1 : 0;
+    not_behind += own - lead + error <= bound ? 1 : 0;
+  }
+  std::ranges::sort(ahead, std::greater<>(), &Answer::lead);
+  std::ranges::sort(behind, {}, &Answer::lead);
+  if (ahead.size() >= majority || behind.size() >= majority) {
+    standing_ = ClockStanding::fenced;
+    const Answer& middle = (ahead.size() >= majority ? ahead : behind)[majority - 1];
+    // No further than it has to: else the time would go back and forth with every slow answer.
+    lead_ = std::clamp(lead_, middle.lead - middle.error, middle.lead + middle.error);
+  } else if (!env_.members.empty() && asked.size() - std::min(not_ahead, not_behind) < majority) {
+    standing_ = ClockStanding::trusted;
+    lead_ = own;
+  }
+}
+
+bool ClockFence::is_own(std::uint64_t ticket) { return (ticket & kFenceTicket) != 0; }
+
+void ClockFence::on_clock(model::NodeId from, std::uint64_t ticket, base::WallTime wall) {
+  if (!is_watching_ || is_stopped_) {
+    return;
+  }
+  const base::Instant now = env_.executor.now();
+  watch(now, own_lead());
+  const auto asked_at =
+      base::Instant::from_nanoseconds(static_cast<std::int64_t>(ticket & ~kFenceTicket));
+  if (asked_at < asking_since_ || asked_at > now) {
+    return;
+  }
+  const base::Duration way = (now - asked_at) / 2;
+  answers_[from] = {.lead = std::clamp<std::int64_t>(wall.as_milliseconds(), 0, kWallMsMax) -
+                            whole_ms(asked_at + way),
+                    .error = way.as_milliseconds() + 2,  // both clocks are rounded
+                    .asked_at = asked_at};
+  judge();
+}
+
+void ClockFence::stop() {
+  is_stopped_ = true;
+  timer_->disarm();
+}
+
+// Every node has a copy of the home shard, which answers with its own clock, fenced or not.
+void ClockFence::tick() {
+  const base::Instant now = env_.executor.now();
+  const std::int64_t lead = own_lead();
+  watch(now, lead);
+  if (standing_ < ClockStanding::doubted) {
+    lead_ = lead;  // a drift is no step
+  }
+  std::erase_if(answers_,
+                [now](const auto& each) { return now - each.second.asked_at > kAnswerAgeMax; });
+  judge();
+  ReadIndexRequest request;
+  request.kind = ReadIndexKind::clock;
+  request.ticket = kFenceTicket | static_cast<std::uint64_t>(now.as_nanoseconds());
+  std::string frame;
+  encode(request, frame);
+  for (const model::NodeId id : witnesses()) {
+    static_cast<void>(env_.peers.send_read_index_request(model::kHomeShard, id, frame));
+  }
+  timer_->arm(now + (awaits_verdict() ? kFenceAskAgain : kFenceInterval));
+}
+
+}  // namespace ostraka::replica
