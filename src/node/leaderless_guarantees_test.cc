@@ -89,6 +89,7 @@ TEST_F(LeaderlessGuarantees, WalksAreRefusedInASession) {
 }
 
 TEST_F(LeaderlessGuarantees, WhatASessionHasSeenExpireIsNotBackWhereTheClockIsBehind) {
+  follows_wrong_clocks_ = true;
   begin(3);
   machines_[1]->clock.jump_wall(Duration::seconds(-60));
   ASSERT_THAT(pipeline(0, {"SET a 1 PX 100", "SET b 1 PX 100", "SET c 1 PX 100"}), Each("OK"));
@@ -148,6 +149,7 @@ TEST_F(LeaderlessGuarantees, ALocalQuorumIsOfTheZoneOfTheConnectedNode) {
 }
 
 TEST_F(LeaderlessGuarantees, TheLossWindowFollowsTheClocksAndIsShownForLastWritersOnly) {
+  follows_wrong_clocks_ = true;
   begin(3, R"(,"conflict":"last-writer-wins")");
   create(R"("name":"kept","database":24,"replication":"leaderless")");
   const auto window_ms = [this] {

@@ -26,6 +26,7 @@ class ClockAhead : public StagingWorldTest {
   static constexpr Duration kLittle = Duration::seconds(5);
 
   void SetUp() override {
+    follows_wrong_clocks_ = true;
     StagingWorldTest::SetUp();
     lone_ = create_lone();
   }

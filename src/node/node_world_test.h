@@ -165,6 +165,9 @@ class NodeTest : public ::testing::Test {
   }
 
   void start(std::size_t index, Options options = member()) {
+    if (follows_wrong_clocks_) {
+      options.store.clock_offset_max = {};
+    }
     const base::Status started = machines_[index]->start(std::move(options), prng_.next());
     ASSERT_TRUE(started.has_value()) << started.error().to_string();
   }
@@ -290,6 +293,7 @@ class NodeTest : public ::testing::Test {
   sim_ports::SimScheduler scheduler_;
   sim_ports::SimFabric fabric_{scheduler_, 5};
   std::vector<std::unique_ptr<Machine>> machines_;
+  bool follows_wrong_clocks_ = false;  // the nodes that start from now on
 };
 
 }  // namespace ostraka::node::testing
