@@ -116,6 +116,7 @@
   X(leaderless, session_ignored, "a session waits for no more copies than any client")             \
   X(leaderless, slow_clocks_unseen, "the loss window leaves out clocks that are behind")           \
   X(router, overtake_moved, "a command whose keys moved is overtaken by those behind it")          \
+  X(router, cleans_unasked, "what is staged is dropped after its lease, whatever was decided")     \
   X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
   X(router, reads_unchecked, "what a transaction has read is not looked at again when it ends")    \
   X(router, snapshot_overwrites, "a transaction on a snapshot writes over what came since")        \

@@ -90,6 +90,9 @@ class TxnCommand final : public Command {
     app->add_flag("--readonly", is_read_only_, "Refuse commands that write");
     app->add_flag("--snapshot", is_snapshot_,
                   "Read all keys as of the first command; conflict only on keys that are written");
+    app->add_flag("--locking", is_locking_,
+                  "Wait for each key and make its writers wait, instead of failing at the commit; "
+                  "until 3 s pass without a command");
     app->add_option("--at", at_, "Only read, as of a time: " + std::string(codec::kTimeForms))
         ->type_name("TIME")
         ->check([](const std::string& text) {
@@ -149,6 +152,9 @@ class TxnCommand final : public Command {
     std::vector<std::string> words{"OSTRAKA.BEGIN"};
     if (is_snapshot_) {
       words.emplace_back("SNAPSHOT");
+    }
+    if (is_locking_) {
+      words.emplace_back("LOCKING");
     }
     if (is_read_only_) {
       words.emplace_back("READONLY");
@@ -228,6 +234,7 @@ class TxnCommand final : public Command {
   std::uint32_t database_ = 0;
   bool is_read_only_ = false;
   bool is_snapshot_ = false;
+  bool is_locking_ = false;
   std::optional<std::string> at_;
 };
 

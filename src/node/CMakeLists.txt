@@ -160,6 +160,7 @@ ostraka_module(
     channels_test.cc
     client_sessions_test.cc
     clock_report_test.cc
+    locking_transactions_test.cc
     one_round_test.cc
     cluster_test.cc
     cutting_faults_test.cc

@@ -87,28 +87,25 @@ void ClockFence::watch(base::Instant now, std::int64_t lead) {
   judge();
 }
 
-// Those that follow this node in the order of identifiers.
+// Evenly spread: neighbours by identifier are likely to share a rack, and its time service.
 std::vector<model::NodeId> ClockFence::witnesses() const {
-  const std::vector<model::Member>& members = env_.members;
-  const auto first = static_cast<std::size_t>(
-      std::ranges::upper_bound(members, env_.self, {}, &model::Member::id) - members.begin());
-  std::vector<model::NodeId> found;
-  for (std::size_t i = 0; i < members.size() && found.size() < kWitnessesMax; ++i) {
-    if (const model::NodeId id = members[(first + i) % members.size()].id; id != env_.self) {
-      found.push_back(id);
+  std::vector<model::NodeId> others;
+  for (const model::Member& member : env_.members) {
+    if (member.id != env_.self) {
+      others.push_back(member.id);
     }
   }
-  return found;
+  std::vector<model::NodeId> chosen(std::min(others.size(), kWitnessesMax));
+  for (std::size_t i = 0; i < chosen.size(); ++i) {
+    chosen[i] = others[(env_.self.value() + i * others.size() / chosen.size()) % others.size()];
+  }
+  return chosen;
 }
 
 // Who has not answered may say anything: there is a verdict only when that would not change it.
-void ClockFence::judge() {
+ClockFence::Verdict ClockFence::verdict_on(std::int64_t lead, std::int64_t bound) const {
   const std::vector<model::NodeId> asked = witnesses();
   const std::size_t majority = (asked.size() + 1) / 2 + 1;
-  // Less to come back, so that a clock at the bound is not in and out all the time.
-  const std::int64_t bound =
-      standing_ == ClockStanding::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_;
-  const std::int64_t own = own_lead();
   std::vector<Answer> ahead;
   std::vector<Answer> behind;
   std::size_t not_ahead = 0;
@@ -118,21 +115,38 @@ void ClockFence::judge() {
     if (found == answers_.end()) {
       continue;
     }
-    const auto& [lead, error, asked_at] = found->second;
-    if (std::abs(lead - own) - error > bound) {
-      (lead > own ? ahead : behind).push_back(found->second);
+    const Answer& answer = found->second;
+    const std::int64_t offset = answer.lead - lead;
+    if (std::abs(offset) - answer.error > bound) {
+      (offset > 0 ? ahead : behind).push_back(answer);
     }
-    not_ahead += lead - own + error <= bound ? 1 : 0;
-    not_behind += own - lead + error <= bound ? 1 : 0;
+    not_ahead += offset + answer.error <= bound ? 1 : 0;
+    not_behind += answer.error - offset <= bound ? 1 : 0;
   }
   std::ranges::sort(ahead, std::greater<>(), &Answer::lead);
   std::ranges::sort(behind, {}, &Answer::lead);
   if (ahead.size() >= majority || behind.size() >= majority) {
+    return {.middle = (ahead.size() >= majority ? ahead : behind)[majority - 1]};
+  }
+  return {.is_within =
+              !env_.members.empty() && asked.size() - std::min(not_ahead, not_behind) < majority};
+}
+
+void ClockFence::judge() {
+  const std::int64_t own = own_lead();
+  // Less to come back, so that a clock at the bound is not in and out all the time.
+  const Verdict verdict =
+      verdict_on(own, standing_ == ClockStanding::fenced ? offset_max_ms_ * 4 / 5 : offset_max_ms_);
+  if (verdict.middle.has_value()) {
     standing_ = ClockStanding::fenced;
-    const Answer& middle = (ahead.size() >= majority ? ahead : behind)[majority - 1];
     // No further than it has to: else the time would go back and forth with every slow answer.
+    const Answer& middle = *verdict.middle;
     lead_ = std::clamp(lead_, middle.lead - middle.error, middle.lead + middle.error);
-  } else if (!env_.members.empty() && asked.size() - std::min(not_ahead, not_behind) < majority) {
+    return;
+  }
+  // Answers may be too slow to prove the clock right, and still prove the time in use wrong.
+  if (verdict.is_within || (standing_ >= ClockStanding::doubted &&
+                            verdict_on(lead_, offset_max_ms_).middle.has_value())) {
     standing_ = ClockStanding::trusted;
     lead_ = own;
   }

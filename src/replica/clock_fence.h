@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 namespace ostraka::replica {
@@ -40,7 +41,7 @@ class ClockFence {
     model::NodeId self;
     port::Executor& executor;
     Peers& peers;
-    const std::vector<model::Member>& members;  // sorted by id; empty while they are not known
+    const std::vector<model::Member>& members;  // empty while they are not known
   };
   // `offset_max` zero: the clock is always followed.
   ClockFence(const Environment& environment, base::Duration offset_max);
@@ -66,7 +67,14 @@ class ClockFence {
     base::Instant asked_at;
   };
 
+  // Neither: the answers do not tell.
+  struct Verdict {
+    bool is_within = false;
+    std::optional<Answer> middle = {};  // a majority is beyond the bound, up to this one
+  };
+
   [[nodiscard]] std::int64_t own_lead() const;
+  [[nodiscard]] Verdict verdict_on(std::int64_t lead, std::int64_t bound) const;
   [[nodiscard]] std::vector<model::NodeId> witnesses() const;
   void watch(base::Instant now, std::int64_t lead);
   void judge();

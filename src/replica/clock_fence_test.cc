@@ -163,6 +163,28 @@ TEST_F(FenceOfClocks, ASlowAnswerDoesNotMoveTheTimeOfAFencedNode) {
   EXPECT_EQ(error_ms(), 0);
 }
 
+TEST_F(FenceOfClocks, AClockThatIsSetRightIsUsedThoughAnswersAreTooSlowToProveIt) {
+  step(kHourMs);
+  form(3);
+  ASSERT_EQ(error_ms(), kHourMs);
+  step(-kHourMs);
+  ASSERT_EQ(error_ms(), kHourMs);
+  pass_unanswered(1200);
+  link.requests.resize(2);  // the oldest
+  answer();
+  EXPECT_EQ(error_ms(), 0);
+}
+
+TEST_F(FenceOfClocks, WrongNeighboursInALargeClusterAreNoMajority) {
+  form(30);
+  for (std::uint32_t id = 2; id <= 9; ++id) {
+    others_ahead_ms[id] = kHourMs;
+  }
+  static_cast<void>(fence.wall());
+  pass(5);
+  EXPECT_EQ(standing(), ClockStanding::trusted);
+}
+
 TEST_F(FenceOfClocks, OneOrTwoMembersFollowTheirClocks) {
   begin(2);
   step(kHourMs);

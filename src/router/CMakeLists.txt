@@ -24,6 +24,7 @@ ostraka_module(
     internal/flush_scatter.cc
     internal/frames.cc
     internal/janitor.cc
+    internal/key_locks.cc
     internal/leader_side.cc
     internal/one_round.cc
     internal/open_transaction.cc
@@ -87,6 +88,7 @@ ostraka_module(
     internal/flush_scatter.h
     internal/frames.h
     internal/janitor.h
+    internal/key_locks.h
     internal/leader_side.h
     internal/one_round.h
     internal/open_transaction.h

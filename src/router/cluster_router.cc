@@ -131,6 +131,11 @@ std::unique_ptr<Transaction> ClusterRouter::begin_transaction() {
   return impl_->coordinator.is_available() ? open_transaction(impl_->coordinator) : nullptr;
 }
 
+std::unique_ptr<Transaction> ClusterRouter::begin_locking(
+    const std::shared_ptr<Seniority>& seniority) {
+  return impl_->coordinator.is_available() ? open_locking(impl_->coordinator, seniority) : nullptr;
+}
+
 std::unique_ptr<Transaction> ClusterRouter::begin_snapshot(std::optional<base::WallTime> at,
                                                            base::Duration time_max) {
   Coordinator& coordinator = impl_->coordinator;

@@ -61,6 +61,8 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   [[nodiscard]] std::unique_ptr<Session> open_session() override;
   [[nodiscard]] bool has_transactions() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_transaction() override;
+  [[nodiscard]] std::unique_ptr<Transaction> begin_locking(
+      const std::shared_ptr<Seniority>& seniority) override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> at,
                                                             base::Duration time_max) override;
   void wait(Waiter& waiter) override;

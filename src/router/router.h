@@ -108,13 +108,19 @@ class Session {
 };
 
 // Calls that take effect together, at the commit, or not at all. Each sees the earlier ones.
-// Nothing is held before the commit, so destruction is the rollback. After a call that has failed,
+// Destruction is the rollback. After a call that has failed,
 // all later ones fail in the same way; `conflict`: a key that it has used was changed by somebody
 // else.
 class Transaction : public Session {
  public:
   // Behind the calls before it. The command of `call` does not count, and its results are empty.
   virtual void commit(Call& call) = 0;
+};
+
+// Of one client. A transaction that locks and has lost a conflict leaves its age to the next one,
+// which so is the oldest in the end.
+struct Seniority {
+  std::optional<std::int64_t> since;
 };
 
 class Router {
@@ -129,6 +135,12 @@ class Router {
   [[nodiscard]] virtual bool has_transactions() { return false; }
   // Null without them.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_transaction() { return nullptr; }
+  // One that waits for each key before it uses it, and makes younger ones and plain writes wait.
+  // Calls also fail with unsupported: a key of a database that is whole. Null without transactions.
+  [[nodiscard]] virtual std::unique_ptr<Transaction> begin_locking(
+      const std::shared_ptr<Seniority>& /*seniority*/) {
+    return nullptr;
+  }
   // One that reads all keys as they were at the end of the millisecond `at`, or when its first call
   // came. It conflicts only on keys that it writes. Calls also fail with past_is_gone and
   // clocks_differ. `time_max`: for how long it may be open. Null without transactions.

@@ -84,6 +84,7 @@ set(scenario_names
     s27_mixed
     s27_past
     s27_paused
+    s27_thinking
     s27_witnesses
     s27_pipelines
     s27_read_times

@@ -170,8 +170,9 @@ internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
   return options;
 }
 
-internal::SpreadOptions with_snapshots(internal::SpreadOptions options, Parameters& rest) {
+internal::SpreadOptions with_levels(internal::SpreadOptions options, Parameters& rest) {
   options.uses_snapshots = take_number(rest, "snapshots", 0) != 0;
+  options.thinks = take_number(rest, "thinks", 0) != 0;
   return options;
 }
 
@@ -208,13 +209,12 @@ std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& 
                                                Parameters& rest) {
   if (name == "bank") {
     return std::make_unique<internal::BankWorkload>(
-        world, with_snapshots(spread_options(rest, 20, take_databases(rest)), rest));
+        world, with_levels(spread_options(rest, 20, take_databases(rest)), rest));
   }
   if (name == "appends") {
     const std::uint32_t scripts_percent = take_count(rest, "scripts_percent", 0);
     return std::make_unique<internal::AppendWorkload>(
-        world, with_snapshots(spread_options(rest, 6, take_databases(rest)), rest),
-        scripts_percent);
+        world, with_levels(spread_options(rest, 6, take_databases(rest)), rest), scripts_percent);
   }
   if (name == "twins") {
     const std::uint32_t flush_one_in = take_count(rest, "flush_one_in", 0);

@@ -71,6 +71,7 @@ _ostraka_record_files(test tests/process clock_shift.cc)
 if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
   set_property(TEST process.backup_faults process.clock_fence process.expiry process.tls_rotation
+                    process.transactions
                APPEND PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
 ostraka_process_test(addresses)

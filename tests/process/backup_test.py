@@ -265,6 +265,10 @@ def check_types_and_times(folder, source, target):
     for name in ("kept", 0):
         shown = json.loads(order(target, "keyspace", "show", name, "--json"))
         assert shown["history_ms"] == 3_600_000, shown
+    with running(3) as larger:
+        end(restore(folder, larger.nodes[0]), 0, "libraries of functions: 1")
+        for database in (0, BANK, SLOTS):
+            assert contents(larger.nodes[2], database) == contents(source, database), database
 
     empty(target, 0, BANK)
     end(restore(folder, target, "--at", before_the_mistakes), USAGE, "'plain'", "only at")

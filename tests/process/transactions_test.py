@@ -1,6 +1,7 @@
-"""Transactions over five shards and database 0 on three real nodes, while shards are split and
-merged and nodes are killed and paused: money is neither made nor lost in any audit, the history of
-lists is strictly serialisable, and what dead nodes have left is ended by the others."""
+"""Transactions over five shards and database 0 on four real nodes, while shards are split, merged,
+moved and handed over, clocks are an hour wrong, and nodes are killed and paused: money is neither
+made nor lost in any audit, the history of lists is strictly serialisable, and what dead nodes have
+left is ended by the others."""
 
 import itertools
 import json
@@ -12,7 +13,9 @@ import tempfile
 import threading
 import time
 
+from clock_shift import ClockShift
 from harness import Cluster, RedisError, binary, wait_until
+from program import order
 
 DATABASE = 17
 ACCOUNTS = [f"{letter}:account" for letter in "abcdefghijklmnopqrst"]
@@ -20,6 +23,7 @@ TOTAL = 100 * len(ACCOUNTS)
 # The last one lies in database 0. Lists are changed for new ones, so that they stay short.
 LISTS = "bfjnr0"
 APPENDS_TO_A_LIST = 30
+HOUR = 3600
 
 
 def together(client, commands):
@@ -28,6 +32,14 @@ def together(client, commands):
     if isinstance(reply, RedisError):
         raise reply
     return reply
+
+
+def thinking(client, commands, level):
+    """The same, by a transaction that answers each at once."""
+    *replies, end = client.pipeline([("OSTRAKA.BEGIN", level), *commands, ("OSTRAKA.COMMIT",)])
+    if isinstance(end, RedisError):
+        raise end
+    return replies[1:]
 
 
 class Clients:
@@ -44,7 +56,8 @@ class Clients:
         self.elements = itertools.count(1)
         self.generation = 0
         self.processes = itertools.count()
-        acts = [self.transfer] * 3 + [self.watched_transfer, self.audit] + [self.lists] * 3
+        acts = [self.transfer] * 2 + [self.locked_transfer, self.watched_transfer, self.audit]
+        acts += [self.lists] * 3
         self.threads = [threading.Thread(target=self.run, args=(act, seed), daemon=True)
                         for seed, act in enumerate(acts)]
         for thread in self.threads:
@@ -83,6 +96,14 @@ class Clients:
         together(client, [("MSET", giver, has - 3, taker, gets + 3)])
 
     @staticmethod
+    def locked_transfer(client, rng, _):
+        giver, taker = rng.sample(ACCOUNTS, 2)
+        client.call("OSTRAKA.BEGIN", "LOCKING")
+        has, gets = (int(client.call("GET", account)) for account in (giver, taker))
+        client.call("MSET", giver, has - 5, taker, gets + 5)
+        client.call("OSTRAKA.COMMIT")
+
+    @staticmethod
     def audit(client, *_):
         balances = client.call("MGET", *ACCOUNTS)
         assert sum(map(int, balances)) == TOTAL, balances
@@ -96,16 +117,18 @@ class Clients:
             else:
                 operations.append(["append", key, next(self.elements)])
                 self.generation = operations[-1][2] // (APPENDS_TO_A_LIST * len(LISTS))
-        self.record(client, process, operations)
+        self.record(client, process, operations, thinks=rng.random() < 0.3)
 
-    def record(self, client, process, operations):
+    def record(self, client, process, operations, thinks=False):
         commands = []
         for kind, key, element in operations:
             commands += [("SELECT", 0 if key.startswith("0") else DATABASE),
                          ("LRANGE", key, 0, -1) if kind == "r" else ("RPUSH", key, element)]
         self.note(process, "invoke", operations)
+        commands.append(("SELECT", DATABASE))
         try:
-            replies = together(client, [*commands, ("SELECT", DATABASE)])[1::2]
+            replies = (thinking(client, commands, "SERIALIZABLE") if thinks
+                       else together(client, commands))[1::2]
         except (RedisError, OSError) as error:
             self.note(process, "info" if getattr(error, "unknown", True) else "fail", operations)
             raise
@@ -170,12 +193,26 @@ def served(node, *words):
         return None
 
 
-def disturb(cluster, clients):
+def move_and_hand_over(cluster, clients):
+    first = cluster.nodes[0]
+    shard = wait_until(lambda: shards(first), 30, "the list of shards")[0]
+    spare = next(node.name for node in cluster.nodes if node.name not in shard["copies"])
+    order(first, "shard", "move", shard["id"], "--from", shard["copies"][0], "--to", spare)
+    clients.go_on("transactions after a move")
+    order(first, "shard", "transfer", shard["id"], "--to", spare)
+    clients.go_on("transactions after a transfer")
+
+
+def disturb(cluster, clients, clocks):
     first = cluster.nodes[0]
     reshape(first, "split", "--at", "c")
     clients.go_on("transactions after a split")
     reshape(first, "merge")
     clients.go_on("transactions after a merge")
+    move_and_hand_over(cluster, clients)
+    clocks[1].set_wall(HOUR)  # for the rest of the test
+    clocks[2].set_wall(-HOUR)
+    clients.go_on("transactions with wrong clocks")
     for node in cluster.nodes[1:]:
         node.kill()
         began = time.monotonic()
@@ -196,7 +233,8 @@ def disturb(cluster, clients):
 
 
 def main():
-    with Cluster(3) as cluster:
+    with Cluster(4) as cluster:
+        clocks = [ClockShift(node) for node in cluster.nodes]
         cluster.start_all()
         leader = cluster.wait_for_leader()
         status, body = leader.post("/admin/keyspace/create", {
@@ -208,7 +246,7 @@ def main():
             wait_until(lambda node=node: served(node, "MSET", *opening), 30, "the accounts")
         clients = Clients(cluster)
         clients.go_on("the first transactions")
-        disturb(cluster, clients)
+        disturb(cluster, clients, clocks)
         clients.end()
         with leader.client(timeout=30) as client:
             client.call("SELECT", DATABASE)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Power fails at every disk event of a split and of a move, on each node in turn; and each node
-dies, loses power, is paused and is cut off behind every event of a transaction over shards and of a
-flush.
+"""Power fails at every disk event of a split, a move and a merge, on each node in turn, under a
+counter and under a bank; and each node dies, loses power, is paused and is cut off behind every
+event of a transaction over shards and of a flush.
 
 A run is fixed by its seed, and the same as any other of that seed until its crash. So the runs with
 a crash at event 1, 2, 3, … leave out no durable step, whatever clients write in between. They go on
@@ -29,11 +29,17 @@ class Change(NamedTuple):
     order: str
     done: tuple  # conditions
     done_ms: int  # from the order on
+    keyspace: str = "slots shards=1"
+    workload: str = "counters clients=2 keys=40 database=17 think_ms=200"
 
 
+BANK = ("range split_at=register5", "bank clients=2 keys=20 databases=17 think_ms=200 thinks=1")
 CHANGES = {
     "split": Change(0, "split 17 8000", ("shards > 1", "settled"), 800),
     "move": Change(1, "drain n1", ("copies n1 = 0", "settled"), 4000),
+    "bank-split": Change(0, "split 17 register3", ("shards > 2", "settled"), 800, *BANK),
+    "bank-move": Change(1, "drain n1", ("copies n1 = 0", "settled"), 4000, *BANK),
+    "bank-merge": Change(0, "merge 17 register0", ("shards = 1", "settled"), 2000, *BANK),
 }
 
 
@@ -50,8 +56,8 @@ FORGOTTEN_MS = 60  # from the beginning of an undisturbed transaction
 
 def scenario(change, steps):
     return "\n".join([
-        "nodes 3", f"spares {change.spares}", "knobs small", "keyspace a 17 slots shards=1",
-        "workload counters clients=2 keys=40 database=17 think_ms=200",
+        "nodes 3", f"spares {change.spares}", "knobs small", f"keyspace a 17 {change.keyspace}",
+        f"workload {change.workload}",
         *(f"step {step}" for step in ("await settled", "wait 1000", *steps)), "run 45000", ""])
 
 

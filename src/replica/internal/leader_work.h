@@ -59,6 +59,8 @@ class LeaderWork {
   // The voter with the longest log among those that are fit to lead; none unless a quorum can store
   // entries. `above`: only those count whose log holds more than that, durably.
   [[nodiscard]] model::NodeId heir(model::LogIndex above) const;
+  // The log time must not go on before the clocks have been asked.
+  [[nodiscard]] bool wants_clocks() const;
   void on_clock_reply(model::NodeId from, const ReadIndexReply& reply);
 
  private:
@@ -66,7 +68,6 @@ class LeaderWork {
   void tick();
   void remove_expired();
   [[nodiscard]] bool leans_on_fence() const;
-  [[nodiscard]] bool wants_clocks() const;
   void ask_clocks();
   void count_clocks();
   [[nodiscard]] bool has_everybody() const;  // every voter's clock is known

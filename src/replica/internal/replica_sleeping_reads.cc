@@ -34,7 +34,7 @@ bool Replica::Impl::sleeps_through_read() {
     return false;
   }
   // Deadlines are judged by the log time, which follows a step of the clock only with a quorum.
-  return !leads() || (!clock_.wants_quorum(sample) && has_node_leases());
+  return !leads() || (!work_.wants_clocks() && has_node_leases());
 }
 
 bool Replica::Impl::has_node_leases() {

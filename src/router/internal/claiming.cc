@@ -5,14 +5,27 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
 #include <utility>
 #include <vector>
 
 namespace ostraka::router {
 namespace {
 
-// Claims are made again so often while one of them waits, well within their lease.
-constexpr base::Duration kRenewal = base::Duration::milliseconds(codec::kClaimLeaseMs * 2 / 5);
+// It points to `keys` and `id`.
+RoundRequest request_for(const std::vector<codec::KeyName>& keys, base::ByteView id,
+                         Claimant claimant, base::Instant deadline) {
+  RoundRequest request{.deadline = deadline};
+  for (const codec::KeyName& key : keys) {
+    request.operations.push_back({.code = codec::OpCode::claim,
+                                  .keyspace = key.keyspace,
+                                  .flags = claimant.is_passing ? codec::kClaimPassing : 0,
+                                  .number = claimant.since,
+                                  .key = key.key,
+                                  .value = id});
+  }
+  return request;
+}
 
 class Claiming : public std::enable_shared_from_this<Claiming> {
  public:
@@ -26,16 +39,7 @@ class Claiming : public std::enable_shared_from_this<Claiming> {
         done_(std::move(done)) {}
 
   void ask() {
-    RoundRequest request{.deadline = attempt_->deadline};
-    for (const codec::KeyName& key : keys_) {
-      request.operations.push_back({.code = codec::OpCode::claim,
-                                    .keyspace = key.keyspace,
-                                    .flags = claimant_.is_passing ? codec::kClaimPassing : 0,
-                                    .number = claimant_.since,
-                                    .key = key.key,
-                                    .value = attempt_->id});
-    }
-    run_round(coordinator_, std::move(request),
+    run_round(coordinator_, request_for(keys_, attempt_->id, claimant_, attempt_->deadline),
               [self = shared_from_this()](const RoundOutcome& outcome) { self->take(outcome); });
   }
 
@@ -57,7 +61,7 @@ class Claiming : public std::enable_shared_from_this<Claiming> {
         waits_for_.push_back(i);
       }
     }
-    renew_at_ = std::min(coordinator_.context.executor.now() + kRenewal, attempt_->deadline);
+    renew_at_ = std::min(coordinator_.context.executor.now() + kClaimRenewal, attempt_->deadline);
     go_on();
   }
 
@@ -104,6 +108,22 @@ void claim_keys(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
   std::make_shared<Claiming>(coordinator, std::move(attempt), std::move(of_pieces), claimant,
                              std::move(done))
       ->ask();
+}
+
+void renew_claims(Coordinator& coordinator, const Attempt& attempt, Claimant claimant,
+                  port::Closure done) {
+  struct Kept {
+    std::string id;
+    std::vector<codec::KeyName> keys;
+  };
+  auto kept = std::make_unique<Kept>(
+      Kept{.id = attempt.id, .keys = {attempt.claimed.begin(), attempt.claimed.end()}});
+  // Later it would be of no use, and could come behind the release.
+  RoundRequest request = request_for(kept->keys, kept->id, claimant,
+                                     coordinator.context.executor.now() + kClaimRenewal);
+  run_round(
+      coordinator, std::move(request),
+      [held = std::move(kept), then = std::move(done)](const RoundOutcome&) mutable { then(); });
 }
 
 }  // namespace ostraka::router

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "base/time.h"
 #include "codec/transaction.h"
 #include "router/internal/coordinator.h"
 
@@ -17,6 +18,10 @@
 
 namespace ostraka::router {
 
+// Claims are made again so often while they are wanted, well within their lease.
+inline constexpr base::Duration kClaimRenewal =
+    base::Duration::milliseconds(codec::kClaimLeaseMs * 2 / 5);
+
 struct Claimant {
   std::int64_t since = 0;  // Coordinator::next_rank(); the same for all attempts of a command
   bool is_passing = false;
@@ -26,5 +31,8 @@ struct Claimant {
 void claim_keys(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
                 const std::set<codec::KeyName>& keys, Claimant claimant,
                 std::move_only_function<void(base::Status)> done);
+// All that the attempt has, whatever the shards say.
+void renew_claims(Coordinator& coordinator, const Attempt& attempt, Claimant claimant,
+                  port::Closure done);
 
 }  // namespace ostraka::router

@@ -1,5 +1,6 @@
 #include "router/internal/janitor.h"
 
+#include "base/planted_bug.h"
 #include "codec/result_value.h"
 #include "router/internal/round.h"
 
@@ -82,6 +83,9 @@ void Janitor::clear_up(kv::Unfinished unfinished) {
     }
   }
   for (auto& [name, keys] : unfinished.staged) {
+    if (planted(base::PlantedBug::router_cleans_unasked)) {
+      coordinator_.release(codec::decode_name(name).value(), keys, {});
+    }
     settle(name, std::move(keys));
   }
   for (auto& [encoded, commit] : unfinished.committed) {

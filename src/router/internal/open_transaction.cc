@@ -1,8 +1,11 @@
 #include "router/internal/open_transaction.h"
 
+#include "router/internal/key_locks.h"
 #include "router/internal/workspace.h"
 
+#include <cstdint>
 #include <deque>
+#include <optional>
 #include <utility>
 
 namespace ostraka::router {
@@ -17,11 +20,20 @@ class OpenTransaction final : public Transaction {
       : workspace_(std::make_shared<Workspace>(
             coordinator, coordinator.begin_attempt({}),
             Workspace::Terms{.patience = kOpenPatience, .snapshot = std::move(snapshot)})) {}
+  OpenTransaction(Coordinator& coordinator, const std::shared_ptr<Attempt>& attempt,
+                  std::int64_t since, std::shared_ptr<Seniority> seniority)
+      : seniority_(std::move(seniority)),
+        locks_(std::make_shared<KeyLocks>(coordinator, attempt, since)),
+        workspace_(std::make_shared<Workspace>(
+            coordinator, attempt, Workspace::Terms{.patience = kOpenPatience, .locks = locks_})) {}
   OpenTransaction(const OpenTransaction&) = delete;
   OpenTransaction& operator=(const OpenTransaction&) = delete;
   ~OpenTransaction() override {
     *alive_ = nullptr;
     workspace_->attempt().is_abandoned = true;
+    if (locks_ != nullptr) {
+      locks_->release();
+    }
     for (const Queued& queued : std::exchange(queue_, {})) {
       queued.call->complete(base::fail(base::ErrorCode::cancelled));
     }
@@ -51,6 +63,9 @@ class OpenTransaction final : public Transaction {
   void start_first() {
     const Queued& first = queue_.front();
     workspace_->attempt().deadline = first.call->deadline;
+    if (locks_ != nullptr) {
+      first.commits ? locks_->leave_to_commit() : locks_->on_command_begun();
+    }
     if (!first.commits) {
       workspace_->execute(first.call->command, [alive = alive_](const Answer& answer) {
         if (*alive != nullptr) {
@@ -71,9 +86,13 @@ class OpenTransaction final : public Transaction {
   void end_first(const base::Result<base::ByteView>& results) {
     const Queued ended = queue_.front();
     queue_.pop_front();
-    if (ended.commits && !results.has_value() &&
-        results.error().code == base::ErrorCode::conflict) {
+    const bool has_lost = !results.has_value() && results.error().code == base::ErrorCode::conflict;
+    if (ended.commits && has_lost) {
       ++workspace_->coordinator().context.counters.conflicts;
+    }
+    if (locks_ != nullptr) {
+      locks_->on_command_ended();
+      seniority_->since = has_lost ? std::optional(locks_->since()) : std::nullopt;
     }
     if (!queue_.empty()) {
       start_first();
@@ -81,6 +100,8 @@ class OpenTransaction final : public Transaction {
     ended.call->complete(results);
   }
 
+  const std::shared_ptr<Seniority> seniority_;  // both or none
+  const std::shared_ptr<KeyLocks> locks_;
   const std::shared_ptr<Workspace> workspace_;
   std::deque<Queued> queue_;  // the first one is under way
   // Outlived by the closures of the workspace.
@@ -92,6 +113,13 @@ class OpenTransaction final : public Transaction {
 std::unique_ptr<Transaction> open_transaction(Coordinator& coordinator,
                                               std::shared_ptr<Snapshot> snapshot) {
   return std::make_unique<OpenTransaction>(coordinator, std::move(snapshot));
+}
+
+std::unique_ptr<Transaction> open_locking(Coordinator& coordinator,
+                                          std::shared_ptr<Seniority> seniority) {
+  const std::int64_t since = seniority->since.value_or(coordinator.next_rank());
+  return std::make_unique<OpenTransaction>(coordinator, coordinator.begin_attempt({}), since,
+                                           std::move(seniority));
 }
 
 }  // namespace ostraka::router

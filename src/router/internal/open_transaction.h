@@ -13,5 +13,7 @@ namespace ostraka::router {
 
 [[nodiscard]] std::unique_ptr<Transaction> open_transaction(
     Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot = nullptr);
+[[nodiscard]] std::unique_ptr<Transaction> open_locking(Coordinator& coordinator,
+                                                        std::shared_ptr<Seniority> seniority);
 
 }  // namespace ostraka::router

@@ -2,6 +2,7 @@
 #include "router/internal/workspace.h"
 
 #include "codec/result_value.h"
+#include "router/internal/key_locks.h"
 #include "router/internal/snapshot.h"
 #include "router/internal/two_phases.h"
 
@@ -63,8 +64,28 @@ void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswe
   auto look = std::make_shared<Look>();
   look->command = codec::command_of(operations);
   look->done = std::move(done);
-  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
   const base::Status planned = plan(*look);
+  if (const auto keys = unlocked_keys(*look); planned.has_value() && !keys.empty()) {
+    terms_.locks->take(keys, [self = shared_from_this(), look](const base::Status& locked) {
+      self->carry_out(look, locked);
+    });
+  } else {
+    carry_out(std::move(look), planned);
+  }
+}
+
+std::set<codec::KeyName> Workspace::unlocked_keys(const Look& look) const {
+  std::set<codec::KeyName> keys;
+  for (const Part& part : look.parts) {
+    if (terms_.locks != nullptr && !terms_.locks->has(part.key->first)) {
+      keys.insert(part.key->first);
+    }
+  }
+  return keys;
+}
+
+void Workspace::carry_out(std::shared_ptr<Look> look, const base::Status& planned) {
+  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
   if (planned.has_value() && !look->request.empty()) {
     send(std::move(look));
     return;

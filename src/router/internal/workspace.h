@@ -1,5 +1,5 @@
 // A transaction that looks before it writes. Its writes stay here until the commit; to read a key
-// that it has written, the shard is shown those writes. It holds nothing meanwhile, and commits
+// that it has written, the shard is shown those writes. It need hold nothing meanwhile: it commits
 // only if no key that it has looked at has changed.
 //
 // One call at a time. After an error every later call has the same one, and nothing was done.
@@ -26,6 +26,7 @@
 
 namespace ostraka::router {
 
+class KeyLocks;  // key_locks.h
 class Snapshot;  // snapshot.h
 
 // By operation.
@@ -42,6 +43,8 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
     base::Duration patience;
     // It reads as of that, and only keys that it writes must not have changed.
     std::shared_ptr<Snapshot> snapshot = nullptr;
+    // It waits for each key before it uses it.
+    std::shared_ptr<KeyLocks> locks = nullptr;
     // It waits for no client, so it may have whole keyspaces to itself.
     bool may_seal = false;
   };
@@ -94,6 +97,8 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
 
   [[nodiscard]] base::Status plan(Look& look);
   [[nodiscard]] base::Status plan_part(Look& look, Part& part);
+  [[nodiscard]] std::set<codec::KeyName> unlocked_keys(const Look& look) const;
+  void carry_out(std::shared_ptr<Look> look, const base::Status& planned);
   void send(std::shared_ptr<Look> look);
   void on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome);
   [[nodiscard]] base::Status take(Look& look, std::vector<std::string>& results);

@@ -92,7 +92,9 @@ void AppendWorkload::act(std::size_t at) {
   const bool reads =
       std::ranges::count(operations, check::Access::read, &check::MicroOperation::access) != 0;
   if (options_.uses_snapshots && ((reads && operations.size() > 1) || prng_.chance(1, 2))) {
-    run_snapshot(at, std::move(operations));
+    run_open(at, std::move(operations));
+  } else if (options_.thinks && prng_.chance(1, 2)) {
+    run_open(at, std::move(operations));
   } else {
     run(at, std::move(operations));
   }
@@ -142,11 +144,12 @@ void AppendWorkload::run(std::size_t at, Operations operations) {
   }
 }
 
-void AppendWorkload::run_snapshot(std::size_t at, Operations operations) {
+void AppendWorkload::run_open(std::size_t at, Operations operations) {
   const std::vector<Command> commands = commands_of(operations);
   const std::size_t index = begin(at, std::move(operations));
   exec_open(
-      at, {"SNAPSHOT"}, commands, [](const std::vector<Reply>&) { return std::vector<Command>(); },
+      at, {options_.uses_snapshots ? "SNAPSHOT" : serializable_for(commands)}, commands,
+      [](const std::vector<Reply>&) { return std::vector<Command>(); },
       [this, at, index](const Reply& reply) {
         count_write(reply);
         end(index, reply.outcome, reply.parts);

@@ -175,7 +175,8 @@ void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
         (is_of_clocks ? options_.clocks_differ
                       : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
         (lanes_[at].reads_past && is_about_time(reply)) ||
-        (options_.uses_snapshots && !is_final_ && reply.text.contains("was in the way"));
+        ((options_.uses_snapshots || options_.thinks) && !is_final_ &&
+         reply.text.contains("was in the way"));
     if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {
       world_.fail(key_of_its_own(
           fmt::format(": {} ended with '{}'{}", name, reply.text, world_.pieces().picture())));
@@ -323,6 +324,14 @@ void SpreadWorkload::exec_open(std::size_t at, std::vector<std::string> terms,
       }
     });
   }
+}
+
+std::string SpreadWorkload::serializable_for(const std::vector<Command>& commands) {
+  const bool locks = prng_.chance(1, 2) && std::ranges::all_of(commands, [](const Command& each) {
+                       return each.database >= router::kWholeDatabases;
+                     });
+  world_.mark(locks ? "begun_locking" : "begun_serializable");
+  return locks ? "LOCKING" : "SERIALIZABLE";
 }
 
 void SpreadWorkload::ask_router(codec::CommandBuilder command, router::Caller::OnResults then) {

@@ -25,6 +25,7 @@ struct SpreadOptions {
   bool is_strict = false;      // there are no faults: no command may end in an error
   bool clocks_differ = false;  // except in one that says so
   bool uses_snapshots = false;
+  bool thinks = false;  // some are OSTRAKA.BEGIN SERIALIZABLE, with and without locks
 };
 
 class SpreadWorkload : public ClientWorkload {
@@ -78,6 +79,8 @@ class SpreadWorkload : public ClientWorkload {
   // The reply is that of the first one to fail, or that of the commit with a part for each look.
   void exec_open(std::size_t at, std::vector<std::string> terms, const std::vector<Command>& looks,
                  Decide decide, Client::OnReply then);
+  // For exec_open() about the keys of these: what can be locked is, every other time.
+  [[nodiscard]] std::string serializable_for(const std::vector<Command>& commands);
   // Of a write of several keys.
   void count_write(const Reply& reply);
   void next(std::size_t at);

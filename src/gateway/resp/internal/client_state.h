@@ -101,6 +101,7 @@ struct ClientState {
   std::vector<WatchedKey> watched;
   std::unique_ptr<OpenTransaction> open;  // from OSTRAKA.BEGIN to its end
   ChosenDatabase database_at_begin;
+  std::shared_ptr<router::Seniority> seniority;  // from its first BEGIN LOCKING on
   Subscriptions subscriptions;
   base::Instant connected_at;
   base::Instant last_active;

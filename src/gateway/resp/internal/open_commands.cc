@@ -41,6 +41,8 @@ std::string read_begin(Arguments words, base::WallTime now, OpenTransaction::Ter
       terms.is_snapshot = true;
     } else if (equals_ignoring_case(words[i], "serializable")) {
       is_serializable = true;
+    } else if (equals_ignoring_case(words[i], "locking")) {
+      terms.is_locking = true;
     } else if (!equals_ignoring_case(words[i], "at") || terms.at.has_value() ||
                i + 1 == words.size()) {
       return std::string(text::kSyntax);
@@ -48,8 +50,25 @@ std::string read_begin(Arguments words, base::WallTime now, OpenTransaction::Ter
       return refusal;
     }
   }
+  if (terms.is_locking && terms.is_snapshot) {
+    return "ERR LOCKING goes with neither SNAPSHOT nor AT";
+  }
   return is_serializable && terms.is_snapshot ? "ERR SERIALIZABLE goes with neither SNAPSHOT nor AT"
                                               : "";
+}
+
+std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientState& client,
+                                              const OpenTransaction::Terms& terms) {
+  if (terms.is_snapshot) {
+    return router.begin_snapshot(terms.at, terms.time_max);
+  }
+  if (!terms.is_locking) {
+    return router.begin_transaction();
+  }
+  if (client.seniority == nullptr) {
+    client.seniority = std::make_shared<router::Seniority>();
+  }
+  return router.begin_locking(client.seniority);
 }
 
 // As after a MULTI that did not run: who tries again begins where the first try began.
@@ -136,10 +155,8 @@ void answer_begin(LocalContext& context, Arguments words, codec::RespWriter& rep
     return;
   }
   context.client.database_at_begin = context.client.database;
-  context.client.open = std::make_unique<OpenTransaction>(
-      terms.is_snapshot ? server.router.begin_snapshot(terms.at, terms.time_max)
-                        : server.router.begin_transaction(),
-      terms);
+  context.client.open =
+      std::make_unique<OpenTransaction>(begin_at(server.router, context.client, terms), terms);
   reply.simple("OK");
 }
 

@@ -25,6 +25,7 @@ class OpenTransaction final : public router::Session, private router::Call {
   struct Terms {
     bool is_read_only = false;
     bool is_snapshot = false;
+    bool is_locking = false;
     std::optional<base::WallTime> at = {};
     base::Instant began;
     base::Duration time_max;
