@@ -132,6 +132,12 @@ def growth_text(report):
                      [shards(p) for p in report.get("shards", ())])
 
 
+def age_text(age: dict[str, float]) -> str:
+    """The consistency window: for how long a value that was read had been replaced."""
+    return (f"age p99 {age['p99_ms']:.1f} ms, p99.9 {age['p999_ms']:.1f}, "
+            f"longest {age['max_ms']:.1f}")
+
+
 def load_line(report):
     line = (f" {report['throughput']:8.0f}/s"
             f"  p50 {report['p50_ms']:7.3f}  p99 {report['p99_ms']:8.3f} ms"
@@ -140,6 +146,8 @@ def load_line(report):
     if "server_cpu_us_per_op" in report:
         line += (f"  server {report['server_cpu_us_per_op']:7.1f} us/op"
                  f"  fsyncs/op/node {text(report['syncs_per_op_per_node'], 3, 6)}")
+    if "age" in report:
+        line += f"  {age_text(report['age'])}"
     if "disk_mb_per_s" in report:
         line += (f"  {report['user_mb_per_s']:.0f} MB/s of users,"
                  f" the disk gives three writers {report['disk_mb_per_s']:.0f} MB/s")
@@ -220,6 +228,8 @@ def cell(row, reports):
     if row == "timeline":
         return (f"p99.9 {median(reports, 'p999_ms'):.1f} ms, worst second "
                 f"{median(reports, 'worst_p999_ms'):.1f} ms")
+    if row == "window":
+        return age_text(reports[0]["age"])
     if row == "big":
         return f"{median(reports, 'user_mb_per_s'):,.0f} MB/s"
     if row == "elections":

@@ -74,7 +74,8 @@ EVERY_KIND = {"idle": {"resident_mb": 20.0, "cpu_percent": 0.5}, "set64": load()
               "timeline": timeline(), "overload": overload(), "elections": load(),
               "failover": {"events": [kill()]}, "stopped": {"events": [kill()]},
               "transfer": {"events": [kill()]}, "restart": restart(), "growth": growth(),
-              "reshape": reshaped()}
+              "reshape": reshaped(),
+              "window": load(age={"p99_ms": 1.0, "p999_ms": 2.0, "max_ms": 3.0})}
 
 
 def target(results, beginning):

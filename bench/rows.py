@@ -51,6 +51,8 @@ ROWS = {
     "set64p16": dict(in_flight=1024, clients=64, read_ratio=0, text="SET, 64 clients, pipeline 16"),
     "mix64": dict(in_flight=64, clients=64, read_ratio=0.5, text="50/50 zipfian, 64 clients",
                   distribution="zipfian"),
+    "window": dict(in_flight=64, clients=64, read_ratio=0.9, who="followers", only=OURS, keys=100,
+                   consistency="any", flags=("--age",), text="age of reads at followers"),
     "timeline": dict(in_flight=1024, clients=64, read_ratio=0,
                      text="SET at 70 % of 64 clients' rate"),
     "overload": dict(**FULL, only=OURS, text="SET at twice the capacity"),
@@ -68,7 +70,7 @@ ROWS = {
 }
 EVENTS = ("transfer", "stopped", "failover")
 LOADS = ("get64", "getf64", "getstale64", "set1", "set64", "set256", "set64p16", "mix64", "big",
-         "elections")
+         "elections", "window")
 
 
 def makes_sense(name, row):
@@ -95,7 +97,7 @@ def bench(system, row, extra, connections=None):
                "--consistency", row.get("consistency", "linearizable"), "--json",
                *(("--db", str(row["database"])) if "database" in row else ()),
                *(("--command", row["command"]) if "command" in row else ()),
-               *(str(part) for part in extra)]
+               *row.get("flags", ()), *(str(part) for part in extra)]
     return subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
 
 

@@ -155,12 +155,13 @@ class Readers:
 
 def beside_readers(args: argparse.Namespace, system: Any) -> None:
     """The writers set the very keys that are read."""
-    levels = ["", "SNAPSHOT", "SERIALIZABLE"]
+    levels = ["", "SNAPSHOT", "SERIALIZABLE", "LOCKING"]
     rows: dict[str, list[tuple[float, float]]] = {level: [] for level in levels}
     waits_ms: dict[str, list[float]] = {level: [] for level in levels}
     tries = dict.fromkeys(levels, 0)
     for number in range(args.rounds):
-        for level in levels[number % 3:] + levels[:number % 3]:
+        first = number % len(levels)
+        for level in levels[first:] + levels[:first]:
             readers = Readers(system.ports if level else [], level)
             loads = [shards.begin(system.ports, shards.DATABASE, "--duration", args.seconds,
                                   "--clients", 2, "--command", f"SET {letter}:hot __value__")

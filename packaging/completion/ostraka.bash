@@ -48,7 +48,7 @@ _ostraka() {
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls' ;;
     'del') words='--cacert --cert --db --endpoint --help --key --password --password-file --tls' ;;
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --tls --values' ;;
-    'txn') words='--at --cacert --cert --db --endpoint --help --key --password --password-file --readonly --snapshot --tls' ;;
+    'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls' ;;
     'backup') words='--help create list restore verify' ;;
     'backup create') words='--any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --skip-absent --tls' ;;
     'backup list') words='--help --json' ;;

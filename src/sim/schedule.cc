@@ -451,6 +451,10 @@ std::int64_t Schedule::value_of(const Operand& operand) const {
   if (operand.kind == Operand::Kind::shards) {
     return static_cast<std::int64_t>(world_.pieces().watch().count());
   }
+  if (operand.kind == Operand::Kind::merged) {
+    const ShardWatch& shards = world_.pieces().watch();
+    return static_cast<std::int64_t>(shards.count() - shards.held().size());
+  }
   if (operand.kind == Operand::Kind::marked) {
     const auto found = world_.marks().find(operand.note);
     return found == world_.marks().end() ? 0 : static_cast<std::int64_t>(found->second);
@@ -488,6 +492,7 @@ std::int64_t Schedule::value_of(const Operand& operand) const {
     case Operand::Kind::elections:
     case Operand::Kind::highest_term:
     case Operand::Kind::shards:
+    case Operand::Kind::merged:
     case Operand::Kind::marked:
       break;
   }

@@ -101,6 +101,8 @@ std::optional<Operand> take_operand(Words& words) {
     operand.kind = Operand::Kind::highest_term;
   } else if (first == "shards") {
     operand.kind = Operand::Kind::shards;
+  } else if (first == "merged") {
+    operand.kind = Operand::Kind::merged;
   } else if (first == "marked" && !words.empty()) {
     operand.kind = Operand::Kind::marked;
     operand.note = words[0];

@@ -59,6 +59,7 @@ struct Operand {
     elections,
     highest_term,
     shards,
+    merged,
     marked
   };
   Kind kind = Kind::number;

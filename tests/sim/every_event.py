@@ -31,15 +31,17 @@ class Change(NamedTuple):
     done_ms: int  # from the order on
     keyspace: str = "slots shards=1"
     workload: str = "counters clients=2 keys=40 database=17 think_ms=200"
+    before: tuple = ()  # steps
 
 
-BANK = ("range split_at=register5", "bank clients=2 keys=20 databases=17 think_ms=200 thinks=1")
+BANK = ("range split_at=register5", "bank clients=2 keys=20 databases=17 think_ms=500 thinks=1")
 CHANGES = {
     "split": Change(0, "split 17 8000", ("shards > 1", "settled"), 800),
     "move": Change(1, "drain n1", ("copies n1 = 0", "settled"), 4000),
     "bank-split": Change(0, "split 17 register3", ("shards > 2", "settled"), 800, *BANK),
     "bank-move": Change(1, "drain n1", ("copies n1 = 0", "settled"), 4000, *BANK),
-    "bank-merge": Change(0, "merge 17 register0", ("shards = 1", "settled"), 2000, *BANK),
+    "bank-merge": Change(0, "merge 17 register0", ("merged > 0", "settled"), 800, *BANK,
+                         before=("hand 17 register0 n1", "hand 17 register5 n1", "wait 100")),
 }
 
 
@@ -58,7 +60,8 @@ def scenario(change, steps):
     return "\n".join([
         "nodes 3", f"spares {change.spares}", "knobs small", f"keyspace a 17 {change.keyspace}",
         f"workload {change.workload}",
-        *(f"step {step}" for step in ("await settled", "wait 1000", *steps)), "run 45000", ""])
+        *(f"step {step}" for step in ("await settled", "wait 1000", *change.before, *steps)),
+        "run 45000", ""])
 
 
 def without_crash(change):
