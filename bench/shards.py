@@ -109,6 +109,7 @@ def way(args: argparse.Namespace, system: Any, ports: list[int], database: int,
 def one_shard(system: Any, *flags: str) -> int:
     """Creates and fills it; the index of the node that leads it."""
     system.create_keyspace(DATABASE, 1, *NEVER_CUT, *flags)
+    time.sleep(1)  # until each node's clients may select it
     end(begin(system.ports, DATABASE, "--load", "--pipeline", 4))
     return int(reshape.Operator(system).shards()[0]["leader"][1:]) - 1
 

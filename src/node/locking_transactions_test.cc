@@ -1,12 +1,15 @@
 // OSTRAKA.BEGIN LOCKING as Redis clients of whole nodes see it.
-#include "node/redis_world_test.h"
+#include "node/staging_world_test.h"
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
+#include <vector>
 
 namespace ostraka::node::testing {
 namespace {
@@ -16,7 +19,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
-class LockingTransactions : public RedisWorldTest {
+class LockingTransactions : public StagingWorldTest {
  protected:
   static constexpr const char* kLocking = "OSTRAKA.BEGIN LOCKING";
   static constexpr const char* kEnd = "OSTRAKA.COMMIT";
@@ -125,6 +128,64 @@ TEST_F(LockingTransactions, AScriptLocksTheKeysThatItBuilds) {
   EXPECT_TRUE(waits(1));
   EXPECT_EQ(say(0, kEnd), "OK");
   EXPECT_THAT(answers(1, 1), ElementsAre("2"));
+}
+
+TEST_F(LockingTransactions, FunctionsAndScriptsAreFoundThoughTheyLieInTheHomeShard) {
+  ASSERT_EQ(say(0,
+                "FUNCTION LOAD \"#!lua name=l\\nredis.register_function('add', function(keys) "
+                "return redis.call('INCR', keys[1]) end)\""),
+            "l");
+  const std::string digest = say(0, "SCRIPT LOAD \"return redis.call('INCR', KEYS[1])\"");
+  EXPECT_THAT(pipeline(1, {kLocking, "FCALL add 1 a", "EVALSHA " + digest + " 1 a", kEnd}),
+              ElementsAre("OK", "1", "2", "OK"));
+  EXPECT_THAT(pipeline(1, {kLocking, "EVALSHA " + std::string(40, '0') + " 1 a"}).back(),
+              StartsWith("-NOSCRIPT"));
+}
+
+TEST_F(LockingTransactions, ScriptsThatWaitForItsKeyLeaveTheOldestAPlaceToRun) {
+  const std::string script = "EVAL \"return redis.call('INCR', KEYS[1])\" 1 a";
+  lock(0, "a");
+  std::vector<std::size_t> younger;
+  for (int i = 0; i < 40; ++i) {
+    younger.push_back(connect(0));
+    say(younger.back(), "SELECT 17");
+    send(younger.back(), {kLocking, script, kEnd});
+  }
+  pass(100);
+  EXPECT_THAT(pipeline(0, {script, kEnd}), ElementsAre("1", "OK"));
+  for (const std::size_t client : younger) {
+    EXPECT_EQ(answers(client, 3).back(), "OK");
+  }
+  EXPECT_EQ(say(1, "GET a"), "41");
+}
+
+// It is turned away so often by what is staged that it takes a place behind the lock.
+TEST_F(LockingTransactions, AReadThatHasQueuedWaitsForNoLock) {
+  const auto leads = [this](std::size_t machine, const std::string& lower) {
+    return std::ranges::any_of(pieces(machine), [&](model::ShardId shard) {
+      replica::Replica& copy = *machines_[machine]->node->store()->find(shard);
+      return copy.leads() && copy.state_machine().bounds()->lower == lower;
+    });
+  };
+  const std::string key = leads(2, "b") ? "c" : "b";
+  ASSERT_FALSE(leads(2, key));
+  send(2, {fmt::format("MSET a 1 {} 1 d 1", key)});
+  run_until_staged();
+  machines_[2]->crash();
+  pass(20);
+  say(0, kLocking);
+  send(0, {"EXISTS " + key});
+  ASSERT_TRUE(waits(0, 20));
+  send(1, {"EXISTS " + key});
+  answers(0, 1);
+  EXPECT_FALSE(waits(1, 1500));
+}
+
+TEST_F(LockingTransactions, LocksThatHaveLapsedAreTakenAgainForTheCommit) {
+  ASSERT_THAT(pipeline(0, {kLocking, "INCR a"}), ElementsAre("OK", "1"));
+  pass(5000);
+  lock(1, "a");
+  EXPECT_EQ(say(0, kEnd), "OK");
 }
 
 TEST_F(LockingTransactions, WhatCannotBeLockedIsRefused) {

@@ -69,14 +69,15 @@ class Claiming : public std::enable_shared_from_this<Claiming> {
     const base::Instant now = coordinator_.context.executor.now();
     if (attempt_->is_abandoned) {
       done_(base::fail(base::ErrorCode::cancelled));
-    } else if (waits_for_.empty()) {
+    } else if (waits_for_.empty() || now >= claimant_.waits_until) {
       done_({});
     } else if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
       done_(std::unexpected(*reason));
     } else if (now >= renew_at_) {
       ask();
     } else {
-      coordinator_.errands.wait_for_turn(keys_[waits_for_.back()], attempt_->id, renew_at_ - now,
+      coordinator_.errands.wait_for_turn(keys_[waits_for_.back()], attempt_->id,
+                                         std::min(renew_at_, claimant_.waits_until) - now,
                                          [self = shared_from_this()](bool has_turn) {
                                            if (has_turn) {
                                              self->waits_for_.pop_back();

@@ -25,6 +25,7 @@ inline constexpr base::Duration kClaimRenewal =
 struct Claimant {
   std::int64_t since = 0;  // Coordinator::next_rank(); the same for all attempts of a command
   bool is_passing = false;
+  base::Instant waits_until = base::Instant::never();  // then it goes on without its turn
 };
 
 // Keys of whole keyspaces are left out. Whatever the end, the attempt knows what it has to release.

@@ -20,6 +20,8 @@ constexpr unsigned kReadsUnclaimed = 3;
 constexpr unsigned kConflictsUnpaused = 4;
 // About one release. Longer, and it might as well have its place in the queue.
 constexpr base::Duration kStagedPatience = base::Duration::milliseconds(5);
+// As long as a command may take.
+constexpr base::Duration kReadPatienceMax = base::Duration::seconds(5);
 
 }  // namespace
 
@@ -86,8 +88,12 @@ void CommandRun::try_again() {
   if (!since_.has_value()) {
     since_ = coordinator_.next_rank();
   }
-  claim_keys(coordinator_, attempt_, keys_,
-             {.since = *since_, .is_passing = only_shard_.has_value()},
+  Claimant claimant{.since = *since_, .is_passing = only_shard_.has_value()};
+  if (read_only_) {
+    claimant.waits_until = context.executor.now() + read_patience_;
+    read_patience_ = std::min(read_patience_ * 2, kReadPatienceMax);
+  }
+  claim_keys(coordinator_, attempt_, keys_, claimant,
              [self = shared_from_this()](const base::Status& claimed) {
                if (claimed.has_value()) {
                  self->run();

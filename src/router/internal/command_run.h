@@ -50,6 +50,9 @@ class CommandRun : public std::enable_shared_from_this<CommandRun> {
   std::optional<model::ShardId> only_shard_;  // of the attempt
   std::set<codec::KeyName> keys_;             // known so far, from the first claim on
   std::optional<std::int64_t> since_;         // its rank in the queues
+  // Those in front of a read may only lock its keys, for seconds, and are not in its way: so it
+  // tries without its turn. Ever later, since it gives up its place for that.
+  base::Duration read_patience_ = base::Duration::milliseconds(50);
   unsigned conflicts_ = 0;
   unsigned moves_ = 0;
 };

@@ -64,7 +64,10 @@ class OpenTransaction final : public Transaction {
     const Queued& first = queue_.front();
     workspace_->attempt().deadline = first.call->deadline;
     if (locks_ != nullptr) {
-      first.commits ? locks_->leave_to_commit() : locks_->on_command_begun();
+      locks_->on_command_begun();
+      if (first.commits) {
+        locks_->leave_to_commit();
+      }
     }
     if (!first.commits) {
       workspace_->execute(first.call->command, [alive = alive_](const Answer& answer) {

@@ -2,6 +2,7 @@
 
 #include "codec/result_value.h"
 #include "port/script.h"
+#include "router/internal/key_locks.h"
 #include "router/internal/workspace.h"
 
 #include <algorithm>
@@ -82,6 +83,9 @@ class SpreadScripts::Run final : public port::ScriptState,
   [[nodiscard]] base::WallTime log_time() const override { return log_time_; }
   [[nodiscard]] bool has_written() const override { return workspace_->has_written(); }
   [[nodiscard]] bool is_over_shards() const override { return true; }
+  [[nodiscard]] bool locks_before(std::int64_t since) const {
+    return workspace_->locks() != nullptr && workspace_->locks()->since() <= since;
+  }
   [[nodiscard]] bool is_waiting() const override { return is_waiting_; }
 
  private:
@@ -160,16 +164,39 @@ class SpreadScripts::Run final : public port::ScriptState,
 
 void SpreadScripts::run(std::shared_ptr<Workspace> workspace, const codec::Operation& script,
                         OnAnswer done) {
-  waiting_.push_back(std::make_shared<Run>(*this, std::move(workspace), script, std::move(done)));
+  const KeyLocks* const locks = workspace->locks();
+  auto run = std::make_shared<Run>(*this, std::move(workspace), script, std::move(done));
+  if (locks == nullptr) {
+    waiting_.push_back(std::move(run));
+  } else {
+    waiting_with_locks_.emplace(locks->since(), std::move(run));
+  }
   admit();
 }
 
 void SpreadScripts::admit() {
-  if (waiting_.empty() || running_.size() == kRunningMax) {
-    return;
+  if (!waiting_.empty() && running_.size() < kRunningMax) {
+    start(std::move(waiting_.front()));
+    waiting_.pop_front();
   }
-  running_.push_back(std::move(waiting_.front()));
-  waiting_.pop_front();
+  if (const auto oldest = waiting_with_locks_.begin();
+      oldest != waiting_with_locks_.end() && has_place_for(oldest->first)) {
+    start(std::move(oldest->second));
+    waiting_with_locks_.erase(oldest);
+  }
+}
+
+// All that run may be waiting for a key that this one has.
+bool SpreadScripts::has_place_for(std::int64_t since) const {
+  return running_.size() < kRunningMax ||
+         (running_.size() < 2 * kRunningMax &&
+          std::ranges::none_of(
+              running_,
+              [since](const std::shared_ptr<Run>& run) { return run->locks_before(since); }));
+}
+
+void SpreadScripts::start(std::shared_ptr<Run> run) {
+  running_.push_back(std::move(run));
   errands_.soon([run = running_.back()->weak_from_this()] {
     if (const std::shared_ptr<Run> admitted = run.lock()) {
       admitted->go_on();

@@ -11,7 +11,9 @@
 #include "router/internal/sharded_context.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -22,6 +24,7 @@ class Workspace;
 class SpreadScripts {
  public:
   // Each may take the memory that a script is allowed. Others wait for a place, in their order.
+  // Up to as many more run for transactions with locks, each older than all before it.
   static constexpr std::size_t kRunningMax = 32;
 
   SpreadScripts(ShardedContext& context, Errands& errands) : context_(context), errands_(errands) {}
@@ -40,6 +43,8 @@ class SpreadScripts {
   class Run;
 
   void admit();
+  [[nodiscard]] bool has_place_for(std::int64_t since) const;
+  void start(std::shared_ptr<Run> run);
   void go_on_later(std::weak_ptr<Run> run);
   void go_on_with_next();
   void remove(const Run& run);
@@ -48,6 +53,7 @@ class SpreadScripts {
   Errands& errands_;
   std::vector<std::shared_ptr<Run>> running_;
   std::deque<std::shared_ptr<Run>> waiting_;
+  std::multimap<std::int64_t, std::shared_ptr<Run>> waiting_with_locks_;  // by age
   std::deque<std::weak_ptr<Run>> computing_;  // of those that run: they take turns
 };
 

@@ -77,7 +77,9 @@ void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswe
 std::set<codec::KeyName> Workspace::unlocked_keys(const Look& look) const {
   std::set<codec::KeyName> keys;
   for (const Part& part : look.parts) {
-    if (terms_.locks != nullptr && !terms_.locks->has(part.key->first)) {
+    // Scripts and functions lie in keyspaces of the system, and their guards are enough.
+    if (terms_.locks != nullptr && part.key->first.keyspace < model::kPartitionedEnd &&
+        !terms_.locks->has(part.key->first)) {
       keys.insert(part.key->first);
     }
   }

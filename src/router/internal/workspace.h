@@ -82,6 +82,8 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   // All that it has used, or tried to.
   void add_keys_to(std::set<codec::KeyName>& keys) const;
   [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
+  // Null: it takes none.
+  [[nodiscard]] const KeyLocks* locks() const { return terms_.locks.get(); }
   [[nodiscard]] Attempt& attempt() const { return *attempt_; }
 
  private:
