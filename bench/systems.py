@@ -3,6 +3,8 @@
 Every system has three members (Redis: one) on loopback with their data below one folder. They run
 with their defaults, except for what `settings` of each says.
 """
+import contextlib
+import itertools
 import json
 import os
 import shutil
@@ -22,16 +24,20 @@ REST_LOOKS = 2     # in a row: some begin to merge only when nothing has been wr
 REST_SHARE = 0.1   # of a core, all members together: less is rest
 KEYSPACE = "bench"
 STREAMS_MAX = 128  # in flight on a connection that clients share: below HTTP/2's initial window
+# Below those that the system gives to outgoing connections: one member's could else take the port
+# of another that has not started yet.
+PORTS = itertools.cycle(range(10000, 20000))
 
 
 def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for s in sockets:
-        s.bind(("127.0.0.1", 0))
-    ports = [s.getsockname()[1] for s in sockets]
-    for s in sockets:
-        s.close()
-    return ports
+    found = []
+    for port in itertools.islice(PORTS, 10000):
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            found.append(port)
+        if len(found) == count:
+            return found
+    sys.exit(f"there are no {count} free ports")
 
 
 def fetch(port: int, path: str) -> str:

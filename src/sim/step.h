@@ -26,8 +26,8 @@
 // receiving|copies NODE (voters: how many; version: of the cluster, as applied there; sending,
 // receiving: streams of snapshots under way; copies: of shards other than the home shard), or
 // elections (won so far), highest_term (of any node; of a ballot the round), shards (of keyspaces,
-// that there were so far), marked NAME (how often that path was taken so far); each of them
-// followed by + NUMBER or not. Errors: what is not understood. Threads: values only.
+// that there were so far), merged (of those), marked NAME (how often that path was taken so far);
+// each of them followed by + NUMBER or not. Errors: what is not understood. Threads: values only.
 #pragma once
 
 #include "base/time.h"
