@@ -37,11 +37,11 @@ def compare_pair(args: argparse.Namespace, number: int) -> dict[str, float]:
             command[0] = args.against
 
     order = ["this", "other"][::1 if number % 2 == 0 else -1]
+    ratios = {}
     with contextlib.ExitStack() as stack:
         ports = {name: fill(stack.enter_context(
             shards.cluster(args, prepare=use_other) if name == "other" else shards.cluster(args)))
             for name in order}
-        ratios = {}
         for title, (database, flags) in LOADS.items():
             rates = dict.fromkeys(order, 0.0)
             for name in (order + order[::-1]) * (args.rounds // 2):
@@ -49,7 +49,7 @@ def compare_pair(args: argparse.Namespace, number: int) -> dict[str, float]:
                                     *flags)
                 rates[name] += shards.end(load)["throughput"]
             ratios[title] = rates["this"] / rates["other"]
-        return ratios
+    return ratios
 
 
 def main() -> None:

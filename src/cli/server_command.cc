@@ -15,6 +15,19 @@ namespace ostraka::cli {
 
 namespace {
 
+constexpr const char* kServerHelp =
+    "A flag overrides the same key of --config. Stops cleanly on SIGTERM and Ctrl-C; SIGHUP "
+    "reads\n"
+    "the files with secrets, users and certificates again.\n"
+    "Exit codes: 0 stopped, 1 could not start, 2 wrong flags, 5 a write or sync of the data\n"
+    "directory failed, 6 the cluster refuses this data directory.\n"
+    "Examples:\n"
+    "  ostraka server\n"
+    "  ostraka server --name n1 --data-dir d1 --redis 127.0.0.1:6401 --http 127.0.0.1:8401 \\\n"
+    "    --cluster n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403\n"
+    "  ostraka server --name n4 --data-dir d4 --peer 127.0.0.1:7404 --redis 127.0.0.1:6404 \\\n"
+    "    --http 127.0.0.1:8404 --join 127.0.0.1:7401";
+
 class ServerCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
@@ -74,18 +87,7 @@ class ServerCommand final : public Command {
         "--clock-offset-ms", flags_.clock_offset_ms,
         "By how much this node's clock may differ from a majority's before it is fenced "
         "and their time is used; 0 = no bound (500)");
-    app->footer(
-        "A flag overrides the same key of --config. Stops cleanly on SIGTERM and Ctrl-C; SIGHUP "
-        "reads\n"
-        "the files with secrets, users and certificates again.\n"
-        "Exit codes: 0 stopped, 1 could not start, 2 wrong flags, 5 a write or sync of the data\n"
-        "directory failed, 6 the cluster refuses this data directory.\n"
-        "Examples:\n"
-        "  ostraka server\n"
-        "  ostraka server --name n1 --data-dir d1 --redis 127.0.0.1:6401 --http 127.0.0.1:8401 \\\n"
-        "    --cluster n1=127.0.0.1:7401,n2=127.0.0.1:7402,n3=127.0.0.1:7403\n"
-        "  ostraka server --name n4 --data-dir d4 --peer 127.0.0.1:7404 --redis 127.0.0.1:6404 \\\n"
-        "    --http 127.0.0.1:8404 --join 127.0.0.1:7401");
+    app->footer(kServerHelp);
     return app;
   }
 

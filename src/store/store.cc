@@ -61,9 +61,7 @@ std::vector<model::ShardId> Store::shards() const { return impl_->shards(); }
 
 const std::vector<model::Member>& Store::members() const { return impl_->members(); }
 
-base::WallTime Store::wall() { return impl_->wall(); }
-
-replica::FenceStatus Store::clock_status() const { return impl_->clock_status(); }
+replica::ClockFence& Store::fence() { return impl_->fence(); }
 
 Standing Store::introduce(const model::Member& node) { return impl_->introduce(node); }
 

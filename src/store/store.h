@@ -260,9 +260,8 @@ class Store final {
   // Whoever may be a member of some shard, sorted by id: of every configuration that may be in
   // force, and who introduced itself. Empty while this node knows nobody.
   [[nodiscard]] const std::vector<model::Member>& members() const;
-  // This node's wall clock, or that of the other members while it is fenced (replica::ClockFence).
-  [[nodiscard]] base::WallTime wall();
-  [[nodiscard]] replica::FenceStatus clock_status() const;
+  // Of this node's wall clock.
+  [[nodiscard]] replica::ClockFence& fence();
   // A node of this cluster says who it is. One that entered while this node was away becomes known.
   // Requires an identifier and an address.
   [[nodiscard]] Standing introduce(const model::Member& node);

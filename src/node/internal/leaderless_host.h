@@ -19,7 +19,7 @@ class LeaderlessHost final : public leaderless::Host {
   [[nodiscard]] const std::vector<model::Member>& members() const override {
     return store_.members();
   }
-  [[nodiscard]] base::WallTime wall() override { return store_.wall(); }
+  [[nodiscard]] base::WallTime wall() override { return store_.fence().wall(); }
   void checkpoint(std::move_only_function<void(base::Status)> on_done) override {
     store_.checkpoint(std::move(on_done));
   }

@@ -229,7 +229,7 @@ void Serving::keep_house() {
     return;
   }
   clock_report_.look(replica->status());
-  clock_report_.look(node_.parts.store->clock_status());
+  clock_report_.look(node_.parts.store->fence().status());
   look_for_leader(*replica);
   greeting_.look(*replica, address_change_.is_pending());
   node_.parts.version->tick(*replica);

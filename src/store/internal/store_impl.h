@@ -49,8 +49,7 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] std::vector<model::ShardId> shards() const override;
   [[nodiscard]] bool is_deaf() const override { return deaf_; }
   [[nodiscard]] const std::vector<model::Member>& members() const { return members_; }
-  [[nodiscard]] base::WallTime wall() { return fence_.wall(); }
-  [[nodiscard]] replica::FenceStatus clock_status() const { return fence_.status(); }
+  [[nodiscard]] replica::ClockFence& fence() { return fence_; }
   [[nodiscard]] Standing introduce(const model::Member& node);
   [[nodiscard]] StoreStatus status() const;
   bool on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
