@@ -90,9 +90,6 @@ class TxnCommand final : public Command {
     app->add_flag("--readonly", is_read_only_, "Refuse commands that write");
     app->add_flag("--snapshot", is_snapshot_,
                   "Read all keys as of the first command; conflict only on keys that are written");
-    app->add_flag("--locking", is_locking_,
-                  "Wait for each key and make its writers wait, instead of failing at the commit; "
-                  "until 3 s pass without a command");
     app->add_option("--at", at_, "Only read, as of a time: " + std::string(codec::kTimeForms))
         ->type_name("TIME")
         ->check([](const std::string& text) {
@@ -101,6 +98,10 @@ class TxnCommand final : public Command {
                      ? std::string()
                      : text + " is no time: give " + std::string(codec::kTimeForms);
         });
+    app->add_flag("--locking", is_locking_,
+                  "Wait for each key and make its writers wait, instead of failing at the commit; "
+                  "until 3 s pass without a command")
+        ->excludes("--snapshot", "--at");
     app->footer(kTxnHelp);
     return app;
   }

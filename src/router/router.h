@@ -136,7 +136,8 @@ class Router {
   // Null without them.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_transaction() { return nullptr; }
   // One that waits for each key before it uses it, and makes younger ones and plain writes wait.
-  // Calls also fail with unsupported: a key of a database that is whole. Null without transactions.
+  // Calls also fail with invalid_argument: a key of a database that is whole. Null without
+  // transactions.
   [[nodiscard]] virtual std::unique_ptr<Transaction> begin_locking(
       const std::shared_ptr<Seniority>& /*seniority*/) {
     return nullptr;

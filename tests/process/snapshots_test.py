@@ -153,6 +153,8 @@ def check_txn(node, past):
                  text="LLEN p:list\n") == f"{LARGE}\ncommitted\n"
     assert order(node, "txn", "--snapshot", text="INCR n\n") == "1\ncommitted\n"
     for flags, code, why in ((["--at", "noon"], 2, "is no time"),
+                             (["--locking", "--snapshot"], 2, "excludes"),
+                             (["--locking"], 1, "needs a database in shards"),
                              (["--at", "2999-01-01T00:00Z"], 1, "has not come yet"),
                              (["--at", "5"], 1, "1970-01-01T00:00:00.005Z"),
                              (["--at", "-1"], 1, "READONLY")):

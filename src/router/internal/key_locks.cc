@@ -26,7 +26,7 @@ void KeyLocks::take(const std::set<codec::KeyName>& keys,
   if (has_ended_) {  // a script goes on after its client has left
     refusal = base::fail(base::ErrorCode::cancelled);
   } else if (!std::ranges::all_of(keys, model::is_partitioned, &codec::KeyName::keyspace)) {
-    refusal = base::fail(base::ErrorCode::unsupported,
+    refusal = base::fail(base::ErrorCode::invalid_argument,
                          "LOCKING needs a database in shards: see 'ostraka keyspace alter --help'");
   } else if (attempt_->claimed.size() + keys.size() > kLocksMax) {
     refusal = base::fail(base::ErrorCode::too_large,

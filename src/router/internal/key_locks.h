@@ -27,8 +27,8 @@ class KeyLocks : public std::enable_shared_from_this<KeyLocks> {
   [[nodiscard]] bool has(const codec::KeyName& key) const {
     return attempt_->claimed.contains(key);
   }
-  // Of keys that it does not have. Errors, all definite: unsupported (a key of a database that is
-  // whole), too_large, conflict (not before the attempt's deadline), those of shards.
+  // Of keys that it does not have. Errors, all definite: invalid_argument (a key of a database that
+  // is whole), too_large, conflict (not before the attempt's deadline), those of shards.
   void take(const std::set<codec::KeyName>& keys, std::move_only_function<void(base::Status)> done);
 
   void on_command_begun();
