@@ -132,6 +132,13 @@ void EntryBuilder::add_command(base::ByteView encoded_command) {
   ++count_;
 }
 
+void EntryBuilder::set_log_time(base::WallTime log_time) {
+  OSTRAKA_ASSERT(count_offset_ != 0, "begin() comes first");
+  std::string time;
+  base::Writer(time).i64(log_time.as_milliseconds());
+  std::memcpy(out_.data() + count_offset_ - time.size(), time.data(), time.size());
+}
+
 void EntryBuilder::finish() {
   OSTRAKA_ASSERT(count_offset_ != 0, "begin() comes first");
   std::string count;

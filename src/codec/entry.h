@@ -91,6 +91,8 @@ class EntryBuilder {
   void begin(const EntryHeader& header);  // command_count is filled in by finish()
   void add_command(base::ByteView encoded_command);
   [[nodiscard]] std::uint32_t command_count() const { return count_; }
+  // In the place of the header's; before finish().
+  void set_log_time(base::WallTime log_time);
   void finish();
 
  private:

@@ -113,6 +113,28 @@ TEST_F(Scripts, ShareOneEntryAndDoNotWaitWhenNothingIsUnderWay) {
   EXPECT_THAT(answers(), ::testing::ElementsAre("1", "1"));
 }
 
+// Counted from the arrival of another command, a lock would end before its holder expects it.
+TEST_F(Scripts, ATimeToLiveBehindThemBeginsNoEarlierThanItsCommand) {
+  begin();
+  script("spin");
+  while (runner.begun == 0) {
+    world->turn();
+  }
+  submit(set_command("early", "1"));
+  const codec::Operation lock{.code = codec::OpCode::set_for,
+                              .keyspace = model::KeyspaceId(1),
+                              .deadline_ms = 150,
+                              .key = "lock",
+                              .value = "mine"};
+  world->clock().jump_wall(
+      base::Duration::milliseconds(200));  // no simulated time passes in a script
+  submit(codec::command_of({&lock, 1}));
+  settle();
+  submit(set_command("late", "1"));
+  settle();
+  EXPECT_EQ(value_of("lock"), "mine");
+}
+
 TEST_F(Scripts, PlainCommandsBehindThemKeepTheirPlaceAndAreNotHeldForLong) {
   begin();
   script("add n 1");

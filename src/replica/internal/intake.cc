@@ -185,7 +185,6 @@ Intake::Open& Intake::open_entry(Entries& entries, const codec::EntryHeader& hea
   }
   open->header = header;
   open->header.command_count = 0;
-  open->header.log_time = env_.clock.next(env_.driver.sample_clocks());
   open->scripts = 0;
   open->bytes.clear();
   open->bytes.reserve(size_hint_ + kHeaderBytes);
@@ -250,6 +249,9 @@ void Intake::flush() {
   std::swap(open_, flushing_);
   stop_gathering();
   for (const std::unique_ptr<Open>& open : flushing_) {
+    // Not when it was opened, which behind a script is seconds ago: a command that came since would
+    // have a time before it was sent, and its key would expire that much too early.
+    open->builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
     propose(*open);
   }
   for (std::unique_ptr<Open>& open : flushing_) {
