@@ -236,6 +236,12 @@ const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
 
 void StateMachine::let_go() { impl_->state.let_go(); }
 
+void StateMachine::put_absorbed(port::WriteBatch& batch) const {
+  std::string record;
+  encode_merge_record(impl_->state.merge, record);
+  batch.put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::merge), record);
+}
+
 std::int64_t StateMachine::history_ms() const { return impl_->state.past.policy_ms(); }
 
 bool StateMachine::keeps_past() const { return impl_->state.past.is_kept(); }

@@ -210,6 +210,8 @@ class StateMachine {
   // The left neighbour on this engine has the keys. What the shard was asked before is still
   // answered from its sessions.
   void let_go();
+  // Says so once more: the neighbour's own word of it may never reach the engine.
+  void put_absorbed(port::WriteBatch& batch) const;
   // For how long former values are kept by policy (codec::kPastPolicy); 0: not at all.
   [[nodiscard]] std::int64_t history_ms() const;
   [[nodiscard]] bool keeps_past() const;  // by that, or for a reader

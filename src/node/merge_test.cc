@@ -24,6 +24,11 @@ class MergeTest : public KeyspacesTest {
   [[nodiscard]] Options options() const {
     Options options = KeyspacesTest::member();
     options.merge_after = merge_after_;
+    if (!keeps_log_) {
+      options.store.log_keep_entries = 0;
+      options.store.log_history_bytes = 0;
+      options.store.log_keep_bytes = 0;
+    }
     return options;
   }
   void begin(Duration merge_after = Duration::seconds(600)) {
@@ -80,6 +85,7 @@ class MergeTest : public KeyspacesTest {
   }
 
   Duration merge_after_;
+  bool keeps_log_ = true;  // behind a checkpoint
 };
 
 TEST_F(MergeTest, TwoBecomeOneByHandWhileTheyAreWritten) {
@@ -184,6 +190,34 @@ TEST_F(MergeTest, ACopyWhoseNeighbourIsGoneIsFetchedAnew) {
   EXPECT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));
   EXPECT_EQ(copy(lost, kLeft)->applied(), leading(kLeft)->applied());
   expect_filled(lost, 17, kKeys);
+}
+
+// What has not reached the engine goes with the state that a snapshot replaces. Were that all that
+// says that the right one has no keys any more, its deletion would take them along.
+TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
+  keeps_log_ = false;
+  begin_with_two();
+  order("shard/merge", R"({"shard":2})");
+  const auto has_merged = [this](std::size_t i) {
+    return copy(i, kLeft)->state_machine().bounds().value().upper.empty();
+  };
+  ASSERT_TRUE(run_until([&] { return has_merged(0) && has_merged(1) && has_merged(2); }));
+  const std::size_t ahead = leading(kLeft)->leader().value() - 1;
+  const std::size_t behind = (ahead + 1) % 3;
+  store::Store& store = *machines_[behind]->node->store();
+  store.set_deaf(true);
+  ASSERT_TRUE(add(ahead, 17, "key0", 0).has_value());
+  bool is_kept = false;
+  machines_[ahead]->node->store()->checkpoint([&is_kept](const base::Status&) { is_kept = true; });
+  ASSERT_TRUE(run_until([&] { return is_kept; }));
+  store.set_deaf(false);
+  const std::uint64_t checkpoints = store.status().checkpoints;
+  ASSERT_TRUE(run_until([&] { return store.status().snapshots_installed > 0; }));
+  ASSERT_EQ(store.status().checkpoints, checkpoints);
+  ASSERT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));
+  ASSERT_EQ(copy(behind, kLeft)->applied(), copy(ahead, kLeft)->applied());
+  EXPECT_EQ(copy(behind, kLeft)->state_machine().state_hash(),
+            copy(ahead, kLeft)->state_machine().state_hash());
 }
 
 // The copy of the middle shard here waits for ever for the last one. So it never hears that it was

@@ -3,6 +3,7 @@
 #include "kv/state_machine.h"
 #include "store/internal/checkpointer.h"
 
+#include <algorithm>
 #include <limits>
 #include <optional>
 #include <utility>
@@ -74,9 +75,24 @@ bool Deletions::is_known(kv::StateMachine& state) {
     return false;
   }
   const std::optional<model::ShardFreeze> freeze = state.freeze();
-  replica::Replica* left =
-      freeze.has_value() && !freeze->absorbed ? context_.find(freeze->left) : nullptr;
-  return left == nullptr || (left->write_out() == left->applied() && state.load().has_value());
+  if (!freeze.has_value() || freeze->absorbed) {
+    return true;
+  }
+  replica::Replica* left = context_.find(freeze->left);
+  if (context_.is_installing(freeze->left) ||
+      (left != nullptr && (left->write_out() != left->applied() || !state.load().has_value()))) {
+    return false;
+  }
+  // Or it was lost, with an engine that was replaced: no key goes that another copy holds.
+  if (std::ranges::any_of(context_.shards(), [&](model::ShardId other) {
+        const std::optional<model::ShardBounds>& held =
+            context_.find(other)->state_machine().bounds();
+        return held.has_value() && held->epoch > state.bounds()->epoch &&
+               overlap(*held, *state.bounds());
+      })) {
+    state.let_go();
+  }
+  return true;
 }
 
 void Deletions::on_erased(model::ShardId shard, const base::Status& flushed) {

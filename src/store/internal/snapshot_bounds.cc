@@ -54,4 +54,18 @@ bool may_replace(Context& context, model::ShardId shard, const model::ShardBound
          std::ranges::all_of(replaced_by(context, shard, incoming).merged, is_of_the_past);
 }
 
+void keep_absorbed(Context& context, model::ShardId shard, const model::ShardBounds& incoming,
+                   port::WriteBatch& batch) {
+  for (const model::ShardId each : context.shards()) {
+    const kv::StateMachine& state = context.find(each)->state_machine();
+    if (!is_absorbed(state)) {
+      continue;
+    }
+    const model::ShardId left = state.freeze()->left;
+    if (overlap(*state.bounds(), incoming) || left == shard) {
+      state.put_absorbed(batch);
+    }
+  }
+}
+
 }  // namespace ostraka::store

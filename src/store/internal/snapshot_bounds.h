@@ -24,5 +24,9 @@ struct Replaced {
 // False when anything of that is newer than the snapshot, or of a shard that still exists.
 [[nodiscard]] bool may_replace(Context& context, model::ShardId shard,
                                const model::ShardBounds& incoming);
+// That a copy was absorbed is written by the one that took its keys, and is lost with all else that
+// this one has not given to the engine yet. Its deletion would then take the keys along.
+void keep_absorbed(Context& context, model::ShardId shard, const model::ShardBounds& incoming,
+                   port::WriteBatch& batch);
 
 }  // namespace ostraka::store

@@ -154,6 +154,9 @@ void SnapshotReceiver::ingest(Incoming& incoming, Purpose purpose) {
     context_.close(merged).reset();
     kv::bury(*work->extra, merged);
   }
+  if (incoming.bounds.has_value()) {
+    keep_absorbed(context_, incoming.shard, *incoming.bounds, *work->extra);
+  }
   context_.environment().executor.run_blocking(
       context_.options().blocking_lane,
       [work] {
