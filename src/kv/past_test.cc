@@ -121,6 +121,34 @@ TEST_F(PastTest, ATransactionIsSeenFromItsMomentOnAndAwaitedUntilThatIsKnown) {
   EXPECT_EQ(get(staged + 5000, "k"), "\"new\"");
 }
 
+// Both values have the entry's version. A transaction on a snapshot between them must not write
+// over the second one, which it has not seen.
+TEST_F(PastTest, WhatAnEntryMakesAndReplacesAtALaterMomentPassesNoGuard) {
+  const std::unique_ptr<Replica> home = open_shard(world, 1);
+  set_policy(*home, kHourMs);
+  const model::KeyspaceId other(2);
+  const Operation set = op(OpCode::set, "k", "v");
+  const Operation swap{.code = OpCode::swap_keyspaces, .keyspace = kSpace, .keyspace2 = other};
+  const auto write_as_of = [&](codec::Moment moment) {
+    close(*home, moment);
+    Operation guard = op(OpCode::check_version, "k");
+    guard.number = std::stoll(text_of(read_as_of(*home, moment, op(OpCode::key_stamp, "k"))));
+    return home->run({guard, set});
+  };
+  for (const std::string& first : {command({set}), command({swap})}) {
+    for (const std::string& second :
+         {command({set}), command({swap}), command({op(OpCode::flush_keyspace), set})}) {
+      home->run({set, {.code = OpCode::set, .keyspace = other, .key = "k"}});
+      const codec::Moment between = status_of(*home).now;
+      const Operation closing{
+          .code = OpCode::keep_past, .keyspace = kSpace, .deadline_ms = between};
+      home->apply({}, {first, command({closing}), second});
+      EXPECT_EQ(write_as_of(between), "aborted");
+      EXPECT_EQ(write_as_of(between + 1), "nil ok");
+    }
+  }
+}
+
 TEST_F(PastTest, WritesBehindATransactionHaveNoEarlierMoment) {
   set_policy(*shard, kHourMs);
   stage("k", "staged");

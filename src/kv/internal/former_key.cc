@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <memory>
 
 namespace ostraka::kv {
 namespace {
@@ -18,6 +19,15 @@ constexpr std::size_t kFormerOrderBytes = 20;  // moment, version, count
 
 // What keys of this kind have in common within one generation.
 std::size_t head_bytes(Former kind) { return kKeyPrefixBytes + (kind == Former::element ? 1 : 0); }
+
+std::unique_ptr<port::EngineIterator> first_behind(port::Engine& engine, base::ByteView formers,
+                                                   codec::Moment moment) {
+  auto it = engine.iterate({.family = kFormerFamily,
+                            .lower = formers_behind(formers, moment),
+                            .upper = formers_end(formers)});
+  it->seek_first();
+  return it;
+}
 
 }  // namespace
 
@@ -83,7 +93,8 @@ base::Result<FormerKey> decode_former_key(base::ByteView key) {
   }
   const std::size_t size = key.size() - kFormerOrderBytes;
   return FormerKey{.formers = key.substr(0, size),
-                   .moment = static_cast<codec::Moment>(versioned::get_u64_be(key.data() + size))};
+                   .moment = static_cast<codec::Moment>(versioned::get_u64_be(key.data() + size)),
+                   .version = versioned::get_u64_be(key.data() + size + sizeof(codec::Moment))};
 }
 
 base::Result<std::string> key_of_formers(base::ByteView formers) {
@@ -105,15 +116,23 @@ std::string encode_former(std::optional<base::ByteView> value) {
 
 base::Result<bool> find_former(port::Engine& engine, base::ByteView formers, codec::Moment moment,
                                std::string& encoded) {
-  const auto it = engine.iterate({.family = kFormerFamily,
-                                  .lower = formers_behind(formers, moment),
-                                  .upper = formers_end(formers)});
-  it->seek_first();
+  const auto it = first_behind(engine, formers, moment);
   OSTRAKA_TRY(it->status());
   if (it->valid()) {
     encoded.assign(it->value());
   }
   return it->valid();
+}
+
+base::Result<std::uint64_t> version_behind(port::Engine& engine, base::ByteView formers,
+                                           codec::Moment moment) {
+  const auto it = first_behind(engine, formers, moment);
+  OSTRAKA_TRY(it->status());
+  if (!it->valid()) {
+    return 0;
+  }
+  OSTRAKA_ASSIGN(const FormerKey former, decode_former_key(it->key()));
+  return former.version;
 }
 
 }  // namespace ostraka::kv

@@ -48,6 +48,7 @@ inline constexpr char kBehindFormers = 'u';
 struct FormerKey {
   base::ByteView formers;  // as of formers_of()
   codec::Moment moment = 0;
+  std::uint64_t version = 0;
 };
 // Errors, of both: corruption.
 [[nodiscard]] base::Result<FormerKey> decode_former_key(base::ByteView key);
@@ -64,5 +65,9 @@ struct FormerKey {
 // Errors: io_error, corruption.
 [[nodiscard]] base::Result<bool> find_former(port::Engine& engine, base::ByteView formers,
                                              codec::Moment moment, std::string& encoded);
+// The version of the entry that wrote that one; 0: there is none.
+[[nodiscard]] base::Result<std::uint64_t> version_behind(port::Engine& engine,
+                                                         base::ByteView formers,
+                                                         codec::Moment moment);
 
 }  // namespace ostraka::kv

@@ -10,6 +10,7 @@
 #include "kv/internal/value_operations.h"
 
 #include <algorithm>
+#include <limits>
 
 // Operations on collections are listed where they are.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
@@ -258,6 +259,16 @@ base::Result<std::int64_t> Operations::stamp_of(const Operation& operation) {
   if (!present) {
     const std::uint64_t removal = state_.last_removal(keys_.selected_hash());
     return -static_cast<std::int64_t>(std::max(live.version, removal));
+  }
+  // An entry has one version, and may write at several moments. What lies between them gets one
+  // that the key will never have: its guard must not take the later value for the one it saw.
+  if (state_.is_changed_later) {
+    const std::uint64_t written =
+        std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
+    OSTRAKA_ASSIGN(const bool is_between, state_.is_changed_later(keys_.selected(), written));
+    if (is_between) {
+      return std::numeric_limits<std::int64_t>::max();
+    }
   }
   OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
   return static_cast<std::int64_t>(version);

@@ -34,6 +34,17 @@ base::Status PastView::show(const std::optional<model::ShardBounds>& bounds,
   if (!state.check_epoch().has_value()) {
     OSTRAKA_TRY(state.load());  // of nothing: it takes up the engine's epoch
   }
+  state.is_changed_later = [this, moment](base::ByteView key,
+                                          std::uint64_t version) -> base::Result<bool> {
+    OSTRAKA_ASSIGN(std::uint64_t later,
+                   version_behind(real_engine, formers_of(Former::record, key), moment));
+    if (later != version && !state.options.learns_bounds) {  // or by a flush or a swap
+      OSTRAKA_ASSIGN(
+          later,
+          version_behind(real_engine, formers_of_keyspaces(state.options.keyspace_first), moment));
+    }
+    return later == version;
+  };
   state.rests = true;
   state.clear_caches();
   state.extent.set_bounds(bounds);

@@ -26,6 +26,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -188,6 +189,9 @@ class ShardState {
   Orphans orphans;
   UnwrittenReplies replies{shard};
   bool rests = false;  // keeps nothing of what is read
+  // In a view of the past: whether the entry with this version has changed the stored key behind
+  // the view's moment.
+  std::function<base::Result<bool>(base::ByteView, std::uint64_t)> is_changed_later;
   // What it says of a key holds when neither `pending` nor `leaving` has the key.
   RecordCache cache;
   AwaitedKeys awaited{keyspaces};
