@@ -301,7 +301,8 @@ void World::start(const std::string& name) {
     return;
   }
   const base::Status started = try_start(name);
-  if (!started.has_value() && started.error().code == base::ErrorCode::io_error) {
+  if (!started.has_value() && (started.error().code == base::ErrorCode::io_error ||
+                               started.error().code == base::ErrorCode::disk_full)) {
     start_later(name);
   } else if (!started.has_value()) {
     refusals_[name] = started.error().to_string();
@@ -311,7 +312,8 @@ void World::start(const std::string& name) {
   }
 }
 
-// After a failed sync or write: the operator's supervisor starts it again.
+// After a failed sync or write, or without room to start: the operator's supervisor starts it
+// again.
 void World::start_later(const std::string& name) {
   scheduler_.schedule(scheduler_.now() + Duration::milliseconds(500), sim_ports::OwnerId{},
                       [this, name] { start(name); });
