@@ -207,6 +207,7 @@ ostraka_module(
     snapshots_test.cc
     spread_scripts_test.cc
     staging_world_test.h
+    stale_copy_test.cc
     start_room_test.cc
     survivor_test.cc
     version_raise_test.cc

@@ -29,7 +29,7 @@ class ReplicaShard final : public router::Shard {
   [[nodiscard]] model::NodeId leader() const override {
     const replica::Replica* replica = store_.find(shard_);
     const model::NodeId leader = replica == nullptr ? model::NodeId{} : replica->leader();
-    return leader.is_none() ? reports_.leader_of(shard_) : leader;
+    return leader.is_none() || is_out_of_touch(*replica) ? reports_.leader_of(shard_) : leader;
   }
   [[nodiscard]] base::Status submit_commands(model::SessionId session, model::Serial first_serial,
                                              model::Serial acknowledged,
@@ -82,6 +82,13 @@ class ReplicaShard final : public router::Shard {
   }
 
  private:
+  // A learner that was removed is told nothing more and never asks: until its copy is deleted it
+  // names the leader of that time.
+  [[nodiscard]] bool is_out_of_touch(const replica::Replica& replica) const {
+    const auto heard = reports_.heard().find(shard_);
+    return heard != reports_.heard().end() && heard->second.leader != replica.leader() &&
+           !replica.leads() && heard->second.report.term > replica.protocol().status().term;
+  }
   void sample(replica::Replica& replica, base::ByteView command) {
     const std::optional<model::ShardBounds>& bounds = replica.state_machine().bounds();
     if (bounds.has_value()) {
