@@ -6,6 +6,7 @@ machine that does nothing else.
   mget    the same, and of ten keys in ten shards
   bank    64 clients move money between 20 accounts in 5 shards
   past    what history costs a SET; writers beside readers of ten shards at each level
+  wait    what a commit wait costs
 """
 import argparse
 import random
@@ -204,7 +205,23 @@ def past(args: argparse.Namespace) -> None:
         beside_readers(args, system)
 
 
-FIGURES = {figure.__name__: figure for figure in (mset, mget, bank, past)}
+def wait(args: argparse.Namespace) -> None:
+    with shards.cluster(args) as system:
+        databases = {span: shards.DATABASE + n for n, span in enumerate(["off", "5ms", "20ms"])}
+        for span, database in databases.items():
+            reshape.Operator(system).order("keyspace", "create", f"wait-{span}", "--db", database,
+                                           "--shards", 3, "--commit-wait", span, *shards.NEVER_CUT)
+        time.sleep(2)  # until each node has heard of them
+        for title, flags in (("SET, 1 client", ("--clients", 1)),
+                             ("SET, 64 clients", ("--clients", CLIENTS)),
+                             ("SET, 1,024 in flight", ("--clients", CLIENTS, "--pipeline", 16)),
+                             ("GET, 64 clients", ("--clients", CLIENTS, "--read-ratio", 1))):
+            shards.in_turn(args, title, {
+                f"commit wait {span}": shards.way(args, system, system.ports[:1], database, *flags)
+                for span, database in databases.items()})
+
+
+FIGURES = {figure.__name__: figure for figure in (mset, mget, bank, past, wait)}
 
 
 def main() -> None:

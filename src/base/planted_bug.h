@@ -120,6 +120,8 @@
   X(router, forgets_early, "a decision is forgotten before all shards have heard of it")           \
   X(router, reads_unchecked, "what a transaction has read is not looked at again when it ends")    \
   X(router, snapshot_overwrites, "a transaction on a snapshot writes over what came since")        \
+  X(router, write_does_not_wait, "a command is sent before the commit wait has passed")            \
+  X(router, transaction_does_not_wait, "a transaction begins before the commit wait has passed")   \
   X(router, flush_by_shard, "a keyspace is emptied shard by shard, while others write")            \
   X(peer, one_connection, "heartbeats wait behind bulk data")                                      \
   X(node, wiped_voter_votes, "all disks have one identity: a wiped one passes for that before")    \

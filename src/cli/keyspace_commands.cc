@@ -123,6 +123,7 @@ class KeyspaceCommand final : public Command {
     create_->add_option("--prefer-leader", prefer_leader_, "LABEL=VALUE of nodes that lead");
     create_->add_option("--reads", reads_, kReadsHelp);
     declare_history(*create_, history_ms_);
+    declare_commit_wait(*create_, commit_wait_ms_);
     replication_.declare(*create_, "Replication");
     create_->footer(
         "'ostraka keyspace show' says what the choice promises.\nExamples:\n"
@@ -151,6 +152,9 @@ class KeyspaceCommand final : public Command {
     }
     if (history_ms_.value_or(0) != 0) {
       body["history_ms"] = history_ms_.value_or(0);
+    }
+    if (commit_wait_ms_.value_or(0) != 0) {
+      body["commit_wait_ms"] = commit_wait_ms_.value_or(0);
     }
     if (!split_at_.empty()) {
       body["split_at"] = split_at_;
@@ -182,6 +186,7 @@ class KeyspaceCommand final : public Command {
       if (body.contains("history_ms")) {
         print_history(answer);
       }
+      print_commit_wait(body);
     }
     return code;
   }
@@ -217,6 +222,7 @@ class KeyspaceCommand final : public Command {
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::uint64_t> history_ms_;
+  std::optional<std::uint64_t> commit_wait_ms_;
   std::vector<std::string> spread_;
   std::string prefer_leader_;
   std::string reads_;

@@ -18,6 +18,8 @@ constexpr std::uint8_t kKeyspaceWithReads = 2;
 constexpr std::uint8_t kKeyspaceWithHistory = 3;
 // The same, with another replication than consensus.
 constexpr std::uint8_t kKeyspaceWithReplication = 4;
+// The same, with a commit wait and any replication.
+constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
 // Of a shard that is appointed.
 constexpr std::uint8_t kShardWithAppointment = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -124,6 +126,9 @@ void write_replication(const model::Replication& replication, base::Writer& writ
 
 // The lowest one that says all, so that older members read as much as they can.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.commit_wait_ms != 0) {
+    return kKeyspaceWithCommitWait;
+  }
   if (record.replication.kind != model::ReplicationKind::consensus) {
     return kKeyspaceWithReplication;
   }
@@ -162,7 +167,13 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
     record.phase = static_cast<model::CutPhase>(phase);
     record.progress = in.bytes();
   }
-  if (version >= kKeyspaceWithReplication) {
+  if (version >= kKeyspaceWithCommitWait) {
+    record.commit_wait_ms = in.varint();
+    if (record.commit_wait_ms > model::kCommitWaitMsMax) {
+      in.mark_bad();
+    }
+  }
+  if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
     read_replication(in, record.replication);
   }
   if (record.replication.kind == model::ReplicationKind::leaderless) {
@@ -332,7 +343,12 @@ std::string encode(const model::KeyspaceRecord& record) {
     writer.u8(static_cast<std::uint8_t>(record.phase));
     writer.bytes(record.progress);
   }
-  if (version >= kKeyspaceWithReplication) {
+  const bool has_replication = record.replication.kind != model::ReplicationKind::consensus;
+  if (version >= kKeyspaceWithCommitWait) {
+    writer.varint(record.commit_wait_ms);
+    writer.u8(has_replication ? 1 : 0);
+  }
+  if (has_replication) {
     write_replication(record.replication, writer);
   }
   if (record.replication.kind == model::ReplicationKind::leaderless) {
@@ -415,6 +431,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
                         (version == kKeyspaceWithReads && is_keyspace) ||
                         (version == kKeyspaceWithHistory && is_keyspace) ||
                         (version == kKeyspaceWithReplication && is_keyspace) ||
+                        (version == kKeyspaceWithCommitWait && is_keyspace) ||
                         (version == kShardWithAppointment && is_shard) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {

@@ -111,6 +111,21 @@ TEST(Directory, OnlyAKeyspaceWhoseReadsAreSpreadNeedsTheLaterFormat) {
   EXPECT_EQ(encode(directory.keyspaces[1])[0], 2);
 }
 
+TEST(Directory, ACommitWaitGoesWithAnyReplicationAndIsBounded) {
+  for (const auto kind : {model::ReplicationKind::consensus, model::ReplicationKind::chain}) {
+    model::KeyspaceRecord record = sample().keyspaces[0];
+    record.replication.kind = kind;
+    record.commit_wait_ms = model::kCommitWaitMsMax;
+    EXPECT_EQ(encode(record)[0], 5);
+    const std::string key = directory_key(record.id);
+    model::Directory read;
+    ASSERT_TRUE(decode_directory_record(key, encode(record), read).has_value());
+    EXPECT_EQ(read.keyspaces.front(), record);
+    ++record.commit_wait_ms;
+    EXPECT_FALSE(decode_directory_record(key, encode(record), read).has_value());
+  }
+}
+
 TEST(Directory, AnotherReplicationThanConsensusHasAFormatOfItsOwn) {
   model::KeyspaceRecord record = sample().keyspaces[0];
   record.replication = {.kind = model::ReplicationKind::leaderless,

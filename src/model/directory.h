@@ -42,6 +42,9 @@ enum class CutPhase : std::uint8_t {
   handing_back = 4,  // they wait for the last changes
 };
 
+// It is part of the five seconds that a command has.
+inline constexpr std::uint64_t kCommitWaitMsMax = 1000;
+
 struct KeyspaceRecord {
   KeyspaceId id;
   std::string name;            // for people, unique
@@ -53,7 +56,8 @@ struct KeyspaceRecord {
   std::uint64_t split_bytes = 256U << 20;  // a shard that is larger is cut in two; 0 = never
   std::uint64_t split_ops = 5'000;         // or gets more reads and writes a second; 0 = never
   ReadSpread reads = ReadSpread::near;
-  std::uint64_t history_ms = 0;  // for how long former values are kept
+  std::uint64_t history_ms = 0;      // for how long former values are kept
+  std::uint64_t commit_wait_ms = 0;  // for how long writes wait out the difference of clocks
   CutPhase phase = CutPhase::serving;
   std::string progress = {};  // of that phase, as the controller writes it
   Replication replication = {};

@@ -163,6 +163,7 @@ ostraka_module(
     locking_transactions_test.cc
     one_round_test.cc
     cluster_test.cc
+    commit_wait_test.cc
     cutting_faults_test.cc
     cutting_test.cc
     directory_access_test.cc

@@ -14,6 +14,7 @@ ostraka_module(
     internal/cluster_session.cc
     internal/command_route.cc
     internal/command_run.cc
+    internal/commit_wait.cc
     internal/coordinator.cc
     internal/every_shard.cc
     internal/moment_fixing.cc
@@ -77,6 +78,7 @@ ostraka_module(
     internal/command_route.h
     internal/command_run.h
     internal/context.h
+    internal/commit_wait.h
     internal/coordinator.h
     internal/every_shard.h
     internal/moment_fixing.h

@@ -15,6 +15,7 @@ ShardMap::ShardMap(model::Directory directory) : directory_(std::move(directory)
   std::ranges::sort(by_id_);
   for (std::size_t i = 0; i < directory_.keyspaces.size(); ++i) {
     databases_.emplace(directory_.keyspaces[i].database, i);
+    has_commit_waits_ |= directory_.keyspaces[i].commit_wait_ms != 0;
   }
 }
 

@@ -35,12 +35,14 @@ class ShardMap {
   // Null when there is none.
   [[nodiscard]] const model::ShardRecord* shard(model::ShardId id) const;
   [[nodiscard]] const model::Directory& directory() const { return directory_; }
+  [[nodiscard]] bool has_commit_waits() const { return has_commit_waits_; }
 
  private:
   model::Directory directory_;
   // Sorted: to directory_.shards. Whoever hears of shards one by one must not look through all.
   std::vector<std::pair<model::ShardId, std::size_t>> by_id_;
   std::map<std::uint32_t, std::size_t> databases_;  // to directory_.keyspaces
+  bool has_commit_waits_ = false;
 };
 
 }  // namespace ostraka::router

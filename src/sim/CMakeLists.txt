@@ -93,6 +93,7 @@ set(scenario_names
     s2_vote_damaged
     s2_vote_power
     s31_clocks
+    s31_commit_wait
     s31_fence
     s31_fence_ring
     s31_fixed_moments

@@ -172,6 +172,7 @@ internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
 
 internal::SpreadOptions with_levels(internal::SpreadOptions options, Parameters& rest) {
   options.uses_snapshots = take_number(rest, "snapshots", 0) != 0;
+  options.reads_by_snapshots = take_number(rest, "snapshot_reads", 0) != 0;
   options.thinks = take_number(rest, "thinks", 0) != 0;
   return options;
 }

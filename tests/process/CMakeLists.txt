@@ -65,13 +65,14 @@ ostraka_process_test(backup_faults)
 ostraka_process_test(leaderless_backup)
 ostraka_process_test(expiry)
 ostraka_process_test(clock_fence)
+ostraka_process_test(commit_wait)
 
 # Moves the clocks of servers that it is preloaded into.
 _ostraka_record_files(test tests/process clock_shift.cc)
 if(TEST process.expiry)
   add_library(clock_shift SHARED clock_shift.cc)
   set_property(TEST process.backup_faults process.clock_fence process.expiry process.tls_rotation
-                    process.transactions
+                    process.commit_wait process.transactions
                APPEND PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
 ostraka_process_test(addresses)

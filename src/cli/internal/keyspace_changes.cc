@@ -50,6 +50,7 @@ void print_definition(const Json& keyspace) {
   }
   if (cell(keyspace, "partition") != "ring") {
     print_history(keyspace);
+    print_commit_wait(keyspace);
   }
   if (cell(keyspace, "partition") == "whole") {
     return;
@@ -122,6 +123,7 @@ void KeyspaceChanges::declare_alter() {
   alter_->add_option("--split-ops", split_ops_,
                      "Or one that gets more reads and writes a second; 0 = never");
   declare_history(*alter_, history_ms_);
+  declare_commit_wait(*alter_, commit_wait_ms_);
   alter_->add_option("--reads", reads_, kReadsHelp);
   CLI::Option* const partition = alter_->add_option(
       "--partition", partition_,
@@ -204,6 +206,7 @@ int KeyspaceChanges::alter() {
   put("split_bytes", split_bytes_);
   put("split_ops", split_ops_);
   put("history_ms", history_ms_);
+  put("commit_wait_ms", commit_wait_ms_);
   put("reads", reads_);
   put("partition", partition_);
   put("database", database_);

@@ -36,6 +36,7 @@ class KeyspaceChanges {
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
   std::optional<std::uint64_t> history_ms_;
+  std::optional<std::uint64_t> commit_wait_ms_;
   std::optional<std::string> reads_;
   std::optional<std::string> partition_;
   std::optional<std::string> new_name_;

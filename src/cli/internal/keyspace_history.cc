@@ -3,23 +3,27 @@
 #include "cli/internal/admin_client.h"
 #include "codec/past.h"
 #include "codec/time_text.h"
+#include "model/directory.h"
 
 #include <fmt/format.h>
 
 namespace ostraka::cli {
 namespace {
 
-// Turns the text into milliseconds; what is wrong with it, or nothing.
-std::string history_to_ms(std::string& text) {
-  const std::optional<base::Duration> span =
-      text == "0" || text == "off" ? base::Duration() : codec::parse_span(text);
-  const auto longest = base::Duration::milliseconds(codec::kPastMsMax);
-  if (!span.has_value() || *span > longest) {
-    return fmt::format("{} is neither off nor a time of at most {}, as 90s, 10m, 1h or 7d", text,
-                       codec::span_text(longest));
-  }
-  text = std::to_string(span->as_milliseconds());
-  return {};
+// Turns the text into milliseconds.
+CLI::Validator span_or_off(std::int64_t longest_ms, const char* examples) {
+  const auto longest = base::Duration::milliseconds(longest_ms);
+  const auto to_ms = [longest, examples](std::string& text) {
+    const std::optional<base::Duration> span =
+        text == "0" || text == "off" ? base::Duration() : codec::parse_span(text);
+    if (!span.has_value() || *span > longest) {
+      return fmt::format("{} is neither off nor a time of at most {}, as {}", text,
+                         codec::span_text(longest), examples);
+    }
+    text = std::to_string(span->as_milliseconds());
+    return std::string();
+  };
+  return {to_ms, ""};
 }
 
 std::optional<std::int64_t> ms_in(const nlohmann::ordered_json& keyspace, const char* key) {
@@ -34,7 +38,15 @@ void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms) {
   app.add_option("--history", history_ms,
                  "For how long former values are kept, for reads at a time: 10m, 1h, 7d, or off")
       ->type_name("TIME")
-      ->transform(CLI::Validator(history_to_ms, ""));
+      ->transform(span_or_off(codec::kPastMsMax, "90s, 10m, 1h or 7d"));
+}
+
+void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms) {
+  app.add_option("--commit-wait", wait_ms,
+                 "Writes and transactions wait so long, and snapshots have them in their real "
+                 "order: 2ms more than the nodes' clocks differ, or off")
+      ->type_name("TIME")
+      ->transform(span_or_off(model::kCommitWaitMsMax, "5ms"));
 }
 
 std::string history_cell(const nlohmann::ordered_json& keyspace) {
@@ -55,6 +67,15 @@ void print_history(const nlohmann::ordered_json& keyspace) {
                         cell(keyspace, "name"));
   }
   fmt::print("history: {}\n", text);
+}
+
+void print_commit_wait(const nlohmann::ordered_json& keyspace) {
+  if (const std::int64_t ms = ms_in(keyspace, "commit_wait_ms").value_or(0); ms > 0) {
+    fmt::print(
+        "commit wait: {}ms; snapshots have writes in their real order while that is 2ms "
+        "more than clocks differ\n",
+        ms);
+  }
 }
 
 }  // namespace ostraka::cli

@@ -143,7 +143,7 @@ class Restore {
     if (options_.wish.is_for_all()) {
       OSTRAKA_TRY(load_code());
     }
-    OSTRAKA_TRY(keyspaces_.set_history(plan_, home_history_ms()));
+    OSTRAKA_TRY(keyspaces_.set_history_and_waits(plan_, home_history_ms()));
     if (refusals_.count() > 0) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("the cluster refused {} writes", refusals_.count()));

@@ -124,7 +124,8 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
       rings.push_back(was);
     }
     needs_http = needs_http || (restored.keyspace.has_value() &&
-                                (!is_there || restored.keyspace->history_ms != 0));
+                                (!is_there || restored.keyspace->history_ms != 0 ||
+                                 restored.keyspace->commit_wait_ms != 0));
   }
   if (!needs_http) {
     return {};
@@ -206,8 +207,8 @@ base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
   }
 }
 
-base::Status RestoredKeyspaces::set_history(std::span<const backup::Restored> plan,
-                                            std::uint64_t home_history_ms) {
+base::Status RestoredKeyspaces::set_history_and_waits(std::span<const backup::Restored> plan,
+                                                      std::uint64_t home_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   for (const backup::Restored& restored : plan) {
     const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
@@ -220,6 +221,12 @@ base::Status RestoredKeyspaces::set_history(std::span<const backup::Restored> pl
       OSTRAKA_TRY(insist("keyspace/alter",
                          {{"name", is_whole ? std::to_string(restored.database) : at->name},
                           {"history_ms", wanted}}));
+    }
+    if (!is_whole && at->commit_wait_ms == 0 && restored.keyspace.has_value() &&
+        restored.keyspace->commit_wait_ms != 0) {
+      OSTRAKA_TRY(
+          insist("keyspace/alter",
+                 {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
     }
   }
   return {};

@@ -26,9 +26,9 @@ class RestoredKeyspaces {
                                    std::uint64_t home_history_ms);
   // One that has the number already is taken as it is.
   [[nodiscard]] base::Status make(const backup::Restored& restored);
-  // Behind the keys, or each of them would leave a former value.
-  [[nodiscard]] base::Status set_history(std::span<const backup::Restored> plan,
-                                         std::uint64_t home_history_ms);
+  // Behind the keys, or each of them would leave a former value, and wait.
+  [[nodiscard]] base::Status set_history_and_waits(std::span<const backup::Restored> plan,
+                                                   std::uint64_t home_history_ms);
   // As the cluster has it now.
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 

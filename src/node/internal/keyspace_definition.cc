@@ -37,9 +37,10 @@ constexpr std::array kReadSpreads{
 
 // A field that nobody knows is a typing error, not a wish to be passed over.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 12> kKnown{
-      "name",        "database",  "partition", "replicas", "spread", "prefer_leader",
-      "split_bytes", "split_ops", "shards",    "split_at", "reads",  "history_ms"};
+  constexpr std::array<std::string_view, 13> kKnown{
+      "name",          "database",    "partition",     "replicas", "spread",
+      "prefer_leader", "split_bytes", "split_ops",     "shards",   "split_at",
+      "reads",         "history_ms",  "commit_wait_ms"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
       return wrong_field(fmt::format("'{}' is no field of a keyspace", key));
@@ -92,6 +93,8 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
     record.reads = known->second;
   }
   OSTRAKA_ASSIGN(record.history_ms, history_of(json, record.history_ms));
+  OSTRAKA_ASSIGN(record.commit_wait_ms, number_field(json, "commit_wait_ms", record.commit_wait_ms,
+                                                     0, model::kCommitWaitMsMax));
   constexpr std::uint64_t kAny = std::uint64_t{1} << 50;
   OSTRAKA_ASSIGN(record.split_bytes,
                  number_field(json, "split_bytes", record.split_bytes, 0, kAny));

@@ -126,6 +126,12 @@ std::string KeyspaceRequests::name_of(model::NodeId node) const {
 base::Status KeyspaceRequests::check_version(const model::KeyspaceRecord& keyspace) const {
   const replica::Replica* home = parts_.store.find(model::kHomeShard);
   OSTRAKA_TRY(check_served(keyspace.replication, home->cluster_version()));
+  if (keyspace.commit_wait_ms != 0 &&
+      home->cluster_version() < model::kClusterVersionTransactions) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "a commit wait needs cluster version 3: every node must run a program that "
+                      "knows it, see --raise-version-after");
+  }
   return keyspace.reads == model::ReadSpread::near ||
                  home->cluster_version() >= model::kClusterVersionRecovery
              ? base::Status()

@@ -110,6 +110,7 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
                   {"split_bytes", keyspace.split_bytes},
                   {"split_ops", keyspace.split_ops},
                   {"history_ms", keyspace.history_ms},
+                  {"commit_wait_ms", keyspace.commit_wait_ms},
                   {"reads", text_of(keyspace.reads)}};
   model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
     definition[field] = value;

@@ -25,12 +25,13 @@ constexpr base::Duration kReadPatienceMax = base::Duration::seconds(5);
 
 }  // namespace
 
-CommandRun::CommandRun(Coordinator& coordinator, const Call& call, bool spreads, OnAnswer done)
+CommandRun::CommandRun(Coordinator& coordinator, const RoutedCall& routed, OnAnswer done)
     : coordinator_(coordinator),
-      command_(call.command),
-      read_only_(call.read_only),
-      deadline_(call.deadline),
-      spreads_(spreads),
+      command_(routed.call->command),
+      read_only_(routed.call->read_only),
+      deadline_(routed.call->deadline),
+      began_(routed.began),
+      spreads_(routed.spreads),
       done_(std::move(done)) {}
 
 void CommandRun::start() {
@@ -154,7 +155,8 @@ void CommandRun::run_in_two_phases() {
 
 void CommandRun::run_in_workspace() {
   const auto workspace = std::make_shared<Workspace>(
-      coordinator_, attempt_, Workspace::Terms{.patience = kStagedPatience, .may_seal = true});
+      coordinator_, attempt_,
+      Workspace::Terms{.patience = kStagedPatience, .may_seal = true, .began = began_});
   // Also what has failed is committed, as nothing: its error is that of the workspace.
   workspace->execute(command_, [self = shared_from_this(), workspace](Answer answer) {
     if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {

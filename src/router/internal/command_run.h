@@ -9,7 +9,7 @@
 #include "base/time.h"
 #include "codec/transaction.h"
 #include "router/internal/coordinator.h"
-#include "router/router.h"
+#include "router/internal/routed_call.h"
 
 #include <cstdint>
 #include <memory>
@@ -21,8 +21,7 @@ namespace ostraka::router {
 
 class CommandRun : public std::enable_shared_from_this<CommandRun> {
  public:
-  // `spreads`: it is a script that has used keys of several shards.
-  CommandRun(Coordinator& coordinator, const Call& call, bool spreads, OnAnswer done);
+  CommandRun(Coordinator& coordinator, const RoutedCall& routed, OnAnswer done);
 
   // `done` is not called from within.
   void start();
@@ -43,7 +42,8 @@ class CommandRun : public std::enable_shared_from_this<CommandRun> {
   const base::Buffer command_;
   const bool read_only_;
   const base::Instant deadline_;
-  bool spreads_;
+  const std::optional<base::Instant> began_;
+  bool spreads_;  // it is a script that has used keys of several shards
   OnAnswer done_;
   std::vector<codec::Operation> operations_;
   std::shared_ptr<Attempt> attempt_;

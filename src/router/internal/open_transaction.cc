@@ -19,13 +19,18 @@ class OpenTransaction final : public Transaction {
   OpenTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
       : workspace_(std::make_shared<Workspace>(
             coordinator, coordinator.begin_attempt({}),
-            Workspace::Terms{.patience = kOpenPatience, .snapshot = std::move(snapshot)})) {}
+            Workspace::Terms{.patience = kOpenPatience,
+                             .snapshot = std::move(snapshot),
+                             .began = coordinator.context.executor.now()})) {}
   OpenTransaction(Coordinator& coordinator, const std::shared_ptr<Attempt>& attempt,
                   std::int64_t since, std::shared_ptr<Seniority> seniority)
       : seniority_(std::move(seniority)),
         locks_(std::make_shared<KeyLocks>(coordinator, attempt, since)),
         workspace_(std::make_shared<Workspace>(
-            coordinator, attempt, Workspace::Terms{.patience = kOpenPatience, .locks = locks_})) {}
+            coordinator, attempt,
+            Workspace::Terms{.patience = kOpenPatience,
+                             .locks = locks_,
+                             .began = coordinator.context.executor.now()})) {}
   OpenTransaction(const OpenTransaction&) = delete;
   OpenTransaction& operator=(const OpenTransaction&) = delete;
   ~OpenTransaction() override {

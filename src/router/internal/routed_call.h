@@ -70,6 +70,10 @@ struct RoutedState {
   std::uint32_t claims_met = 0;
   std::optional<Horizon> horizon;  // of a walk: what is staged later does not hold it up
   std::shared_ptr<CommandRun> run;
+
+  // Of a write, where any keyspace has a commit wait.
+  std::optional<base::Instant> began;
+  base::Instant commit_wait_ends;
 };
 
 struct RoutedCall : RoutedState {

@@ -5,6 +5,7 @@
 #include "codec/collection.h"
 #include "codec/result_value.h"
 #include "router/internal/command_run.h"
+#include "router/internal/commit_wait.h"
 
 #include <algorithm>
 #include <utility>
@@ -96,7 +97,19 @@ void ShardedSession::submit(Call& call) {
     map_number_ = context_.map_number();
     window_ = kWindowOpen;
   }
-  start(routed, /*in_turn=*/is_settled());
+  const bool waits = context_.map().has_commit_waits() && begin_commit_wait(routed);
+  start(routed, /*in_turn=*/!waits && is_settled());
+}
+
+bool ShardedSession::begin_commit_wait(RoutedCall& routed) {
+  const Call& call = *routed.call;
+  if (call.read_only || planted(base::PlantedBug::router_write_does_not_wait)) {
+    return false;
+  }
+  const base::Instant now = context_.executor.now();
+  routed.began = std::min(call.began, now);
+  routed.commit_wait_ends = *routed.began + commit_wait_of(context_.map(), call.command.view());
+  return routed.commit_wait_ends > now;
 }
 
 // Nothing waits, and nothing in flight is where the map would not send it now.
@@ -321,6 +334,9 @@ base::Instant ShardedSession::advance(base::Instant now) {
     const KeyBits keys = routed.keys;  // it may be gone in a moment
     if (const std::optional<base::Error> reason = reason_to_end(routed, now)) {
       end(routed, *reason);
+    } else if (now < routed.commit_wait_ends) {
+      walk.blocked |= routed.keys;
+      wake_at = std::min(wake_at, routed.commit_wait_ends);
     } else if (must_wait(routed, now)) {
       walk.blocked |= routed.keys;
       wake_at = std::min(wake_at, routed.call->deadline);

@@ -53,6 +53,8 @@ class ShardedSession {
 
   [[nodiscard]] bool fits(std::size_t bytes) const;
   [[nodiscard]] bool is_settled() const;
+  // False: it has none.
+  [[nodiscard]] bool begin_commit_wait(RoutedCall& routed);
   void link(RoutedCall& routed, Call& call);
   void unlink(RoutedCall& routed);
   void start(RoutedCall& routed, bool in_turn);

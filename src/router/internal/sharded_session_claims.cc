@@ -132,12 +132,12 @@ void ShardedSession::run_alone(RoutedCall& routed) {
   if (walk_ != nullptr) {
     walk_->blocked |= routed.keys;
   }
-  routed.run = std::make_shared<CommandRun>(coordinator_, *routed.call, routed.spreads,
-                                            [this, &routed](const Answer& answer) {
-                                              routed.sent = false;
-                                              --holding_up_;
-                                              finish(routed, view_of(answer));
-                                            });
+  routed.run =
+      std::make_shared<CommandRun>(coordinator_, routed, [this, &routed](const Answer& answer) {
+        routed.sent = false;
+        --holding_up_;
+        finish(routed, view_of(answer));
+      });
   routed.run->start();
 }
 

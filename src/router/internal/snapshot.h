@@ -29,6 +29,7 @@ class Snapshot : public std::enable_shared_from_this<Snapshot> {
 
   // As run_round(). The refusal is that of a claim. Errors also: past_is_gone, clocks_differ.
   void read(RoundRequest request, OnOutcome done);
+  [[nodiscard]] bool is_of_client() const { return is_of_client_; }
 
  private:
   void visit(std::vector<codec::Operation> questions);

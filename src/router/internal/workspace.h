@@ -47,6 +47,8 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
     std::shared_ptr<KeyLocks> locks = nullptr;
     // It waits for no client, so it may have whole keyspaces to itself.
     bool may_seal = false;
+    // It uses a keyspace when the commit wait of that has passed since. None: it needs no moment.
+    std::optional<base::Instant> began = std::nullopt;
   };
 
   Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms);
@@ -109,6 +111,9 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
   void end(Look& look, const base::Status& status);
   void hold(std::size_t bytes);
+
+  // workspace_command.cc
+  [[nodiscard]] base::Duration commit_wait_left(base::ByteView command) const;
 
   // workspace_many.cc
   [[nodiscard]] bool can_do_about_many(const codec::Operation& operation) const;

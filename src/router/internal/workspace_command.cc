@@ -1,7 +1,10 @@
 // A whole command in a workspace: its guards first, then its operations in order, as many at once
 // as have one key each.
+#include "base/planted_bug.h"
 #include "codec/result_value.h"
 #include "router/internal/apart.h"
+#include "router/internal/commit_wait.h"
+#include "router/internal/snapshot.h"
 #include "router/internal/workspace.h"
 
 #include <algorithm>
@@ -104,10 +107,26 @@ void Workspace::execute(base::Buffer command, OnAnswer done) {
   if (!operations.has_value()) {
     fail(operations.error());  // the empty command tells it
   }
-  std::make_shared<CommandInWorkspace>(
+  const base::Duration wait = commit_wait_left(command.view());
+  const auto run = std::make_shared<CommandInWorkspace>(
       shared_from_this(), std::move(command),
-      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done))
-      ->judge_guards();
+      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done));
+  if (wait > base::Duration()) {
+    coordinator_.errands.after(wait, [run] { run->judge_guards(); });
+  } else {
+    run->judge_guards();
+  }
+}
+
+// Before the first look, not before the commit: meanwhile no key of it is held, or can change.
+base::Duration Workspace::commit_wait_left(base::ByteView command) const {
+  const bool is_at_a_time = terms_.snapshot != nullptr && terms_.snapshot->is_of_client();
+  if (!terms_.began.has_value() || is_at_a_time ||
+      planted(base::PlantedBug::router_transaction_does_not_wait)) {
+    return {};
+  }
+  const ShardedContext& context = coordinator_.context;
+  return *terms_.began + commit_wait_of(context.map(), command) - context.executor.now();
 }
 
 }  // namespace ostraka::router

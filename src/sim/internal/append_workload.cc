@@ -18,6 +18,10 @@ constexpr const char* kAppendScript =
     "end "
     "return answers";
 
+bool has(const std::vector<check::MicroOperation>& operations, check::Access access) {
+  return std::ranges::count(operations, access, &check::MicroOperation::access) != 0;
+}
+
 void note_seen(check::MicroOperation& operation, const Reply& answer) {
   for (const std::string& element : answer.items) {
     operation.seen.push_back(std::stoull(element));
@@ -84,17 +88,19 @@ void AppendWorkload::act(std::size_t at) {
     return;
   }
   const bool only_reads = prng_.chance(1, 5);
+  // A wrong order shows to who reads both of two writes that have no shard in common.
+  const std::int64_t most = !options_.reads_by_snapshots ? 4 : only_reads ? 16 : 2;
   Operations operations;
-  for (std::int64_t left = prng_.between(1, 4); left > 0; --left) {
+  for (std::int64_t left = prng_.between(1, most); left > 0; --left) {
     const std::size_t place = prng_.below(options_.keys);
     operations.push_back(only_reads || prng_.chance(1, 3) ? read_of(place) : append_to(place));
   }
-  const bool reads =
-      std::ranges::count(operations, check::Access::read, &check::MicroOperation::access) != 0;
-  if (options_.uses_snapshots && ((reads && operations.size() > 1) || prng_.chance(1, 2))) {
-    run_open(at, std::move(operations));
+  const bool reads = has(operations, check::Access::read);
+  if ((options_.reads_by_snapshots && !has(operations, check::Access::append)) ||
+      (options_.uses_snapshots && ((reads && operations.size() > 1) || prng_.chance(1, 2)))) {
+    run_open(at, std::move(operations), /*at_snapshot=*/true);
   } else if (options_.thinks && prng_.chance(1, 2)) {
-    run_open(at, std::move(operations));
+    run_open(at, std::move(operations), options_.uses_snapshots);
   } else {
     run(at, std::move(operations));
   }
@@ -118,8 +124,7 @@ void AppendWorkload::read_all(std::size_t at) {
 
 void AppendWorkload::run(std::size_t at, Operations operations) {
   const std::vector<Command> commands = commands_of(operations);
-  const bool writes =
-      std::ranges::count(operations, check::Access::append, &check::MicroOperation::access) != 0;
+  const bool writes = has(operations, check::Access::append);
   const std::optional<Command> script =
       prng_.chance(scripts_percent_, 100) ? script_of(operations) : std::nullopt;
   const std::size_t index = begin(at, std::move(operations));
@@ -144,11 +149,11 @@ void AppendWorkload::run(std::size_t at, Operations operations) {
   }
 }
 
-void AppendWorkload::run_open(std::size_t at, Operations operations) {
+void AppendWorkload::run_open(std::size_t at, Operations operations, bool at_snapshot) {
   const std::vector<Command> commands = commands_of(operations);
   const std::size_t index = begin(at, std::move(operations));
   exec_open(
-      at, {options_.uses_snapshots ? "SNAPSHOT" : serializable_for(commands)}, commands,
+      at, {at_snapshot ? "SNAPSHOT" : serializable_for(commands)}, commands,
       [](const std::vector<Reply>&) { return std::vector<Command>(); },
       [this, at, index](const Reply& reply) {
         count_write(reply);

@@ -35,7 +35,7 @@ class AppendWorkload final : public SpreadWorkload {
   [[nodiscard]] std::optional<Command> script_of(const Operations& operations) const;
   // In MULTI or by a script; one alone is a plain command.
   void run(std::size_t at, Operations operations);
-  void run_open(std::size_t at, Operations operations);
+  void run_open(std::size_t at, Operations operations, bool at_snapshot);
   // Only WATCH keeps what it has read as it was.
   void run_watching(std::size_t at);
   // Its place in the history, where its outcome is unknown until end().

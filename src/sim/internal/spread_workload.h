@@ -25,7 +25,8 @@ struct SpreadOptions {
   bool is_strict = false;      // there are no faults: no command may end in an error
   bool clocks_differ = false;  // except in one that says so
   bool uses_snapshots = false;
-  bool thinks = false;  // some are OSTRAKA.BEGIN SERIALIZABLE, with and without locks
+  bool reads_by_snapshots = false;  // what only reads, and nothing else
+  bool thinks = false;              // some are OSTRAKA.BEGIN SERIALIZABLE, with and without locks
 };
 
 class SpreadWorkload : public ClientWorkload {

@@ -533,6 +533,7 @@ void Connection::run_job(JobNext next) {
     call.command = base::Buffer::take(builder_.take());
     call.consistency = running_.job->needs_latest() ? router::Consistency() : client_.consistency;
     call.deadline = running_.deadline;
+    call.began = running_.slot->started;
     client_.note_last(running_.slot->id, call);
     if (running_.slot->id == CommandId::ostraka_commit) {  // its call says nothing of what it does
       client_.last.read_only = !client_.open->may_have_written();
