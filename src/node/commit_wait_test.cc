@@ -50,7 +50,7 @@ TEST_F(CommitWait, EachWriteWaitsOnceAndNoPlainReadDoes) {
 
 TEST_F(CommitWait, WritesFromAnotherDatabaseWaitToo) {
   pipeline(0, {"SELECT 0", "SET a 1"});
-  EXPECT_EQ(waits_of({"COPY a b DB 17"}), 1);
+  EXPECT_EQ(waits_of(Lines(5, "COPY a b DB 17 REPLACE")), 1);
   EXPECT_EQ(waits_of({"EVAL \"redis.call('SELECT', 17) redis.call('SET', 'c', 1)\" 0"}), 1);
   EXPECT_EQ(waits_of({"MULTI", "SET a 2", "SELECT 17", "SET a 2", "EXEC"}), 1);
 }
@@ -59,6 +59,14 @@ TEST_F(CommitWait, APipelineWaitsTogetherAndKeepsItsOrder) {
   EXPECT_EQ(waits_of(Lines(50, "INCR a")), 1);
   EXPECT_THAT(pipeline(0, {"GET a", "INCR a", "GET a", "MSET a 7 d 7", "INCR a", "MGET a d"}),
               ElementsAre("50", "51", "51", "OK", "8", "8 7"));
+}
+
+TEST_F(CommitWait, WhoHasWaitedForAnElementDoesNotWaitAgain) {
+  send(1, {"BLPOP l 0"});
+  const base::Instant began = scheduler_.now();
+  say(0, "LPUSH l x");
+  EXPECT_THAT(answers(1, 1), ElementsAre("l x"));
+  EXPECT_EQ((scheduler_.now() - began).as_milliseconds() / kWaitMs, 1);
 }
 
 TEST_F(CommitWait, ATransactionWaitsBeforeItsFirstLook) {

@@ -77,7 +77,7 @@ class Call {
   bool read_only = false;
   Consistency consistency;
   base::Instant deadline;
-  // Of a client's command that takes several calls: they have one commit wait together.
+  // When its command came, if that is not now: a commit wait counts from then.
   base::Instant began = base::Instant::never();
   bool in_log = false;  // the router's: a read that goes through the log
   Reached reached;      // set before complete(), of a call on a leaderless keyspace only

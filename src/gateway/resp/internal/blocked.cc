@@ -139,6 +139,7 @@ void BlockedCommand::submit(codec::CommandBuilder& builder, State state) {
   read_only = builder.is_read_only();
   command = base::Buffer::take(builder.take());
   deadline = base::Instant::never();
+  began = wish.since;
   all_.session_->submit(*this);
 }
 

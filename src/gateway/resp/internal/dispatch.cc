@@ -368,6 +368,7 @@ void Connection::submit(Slot& slot, std::string command, bool read_only) {
   slot.command = base::Buffer::take(std::move(command));
   slot.read_only = read_only;
   slot.consistency = client_.consistency;
+  slot.began = slot.started;
   slot.deadline = slot.started + server_.options.call_deadline;
   client_.note_last(slot.id, slot);
   submitted_ = &slot;
