@@ -24,6 +24,7 @@ class MergeTest : public KeyspacesTest {
   [[nodiscard]] Options options() const {
     Options options = KeyspacesTest::member();
     options.merge_after = merge_after_;
+    options.engine = engine_;
     if (!keeps_log_) {
       options.store.log_keep_entries = 0;
       options.store.log_history_bytes = 0;
@@ -84,7 +85,31 @@ class MergeTest : public KeyspacesTest {
     return true;
   }
 
+  bool has_merged(std::size_t index) {
+    const auto& bounds = copy(index, kLeft)->state_machine().bounds();
+    return bounds.has_value() && bounds->upper.empty();
+  }
+  // Its log has the merge, and nobody is left to tell it that the right one was frozen.
+  std::size_t crash_one_that_cannot_merge_again() {
+    begin_with_two();
+    order("shard/merge", R"({"shard":2})");
+    EXPECT_TRUE(run_until([&] { return has_merged(0) && has_merged(1) && has_merged(2); }));
+    std::size_t lost = 0;
+    while (copy(lost, kLeft)->leads() || leader() == lost) {
+      ++lost;
+    }
+    machines_[lost]->crash();
+    run_until([] { return false; }, Duration::seconds(3));
+    for (std::size_t i = 0; i < 3; ++i) {
+      if (i != lost) {
+        machines_[i]->node->store()->delete_piece(kRight);
+      }
+    }
+    return lost;
+  }
+
   Duration merge_after_;
+  std::string engine_;
   bool keeps_log_ = true;  // behind a checkpoint
 };
 
@@ -165,24 +190,7 @@ TEST_F(MergeTest, WhoeverCrashedInBetweenCatchesUp) {
 // It comes back with the log of the merge, but without its checkpoint, and the group of the other
 // shard is gone meanwhile: only a whole copy helps.
 TEST_F(MergeTest, ACopyWhoseNeighbourIsGoneIsFetchedAnew) {
-  begin_with_two();
-  order("shard/merge", R"({"shard":2})");
-  const auto has_merged = [this](std::size_t i) {
-    const auto& bounds = copy(i, kLeft)->state_machine().bounds();
-    return bounds.has_value() && bounds->upper.empty();
-  };
-  ASSERT_TRUE(run_until([&] { return has_merged(0) && has_merged(1) && has_merged(2); }));
-  std::size_t lost = 0;
-  while (copy(lost, kLeft)->leads() || leader() == lost) {
-    ASSERT_LT(++lost, 3U);
-  }
-  machines_[lost]->crash();
-  run_until([] { return false; }, Duration::seconds(3));
-  for (std::size_t i = 0; i < 3; ++i) {
-    if (i != lost) {
-      machines_[i]->node->store()->delete_piece(kRight);
-    }
-  }
+  const std::size_t lost = crash_one_that_cannot_merge_again();
   start(lost, options());
   run_until([] { return false; }, Duration::seconds(5));
   ASSERT_FALSE(has_merged(lost));
@@ -192,15 +200,65 @@ TEST_F(MergeTest, ACopyWhoseNeighbourIsGoneIsFetchedAnew) {
   expect_filled(lost, 17, kKeys);
 }
 
+// As the only voter it would wait for ever, and the copy that has the keys would be deleted.
+TEST_F(MergeTest, ALearnerThatHasTheLogButCannotApplyItGetsNoVote) {
+  const std::size_t lost = crash_one_that_cannot_merge_again();
+  const auto members = [&] { return copy((lost + 1) % 3, kLeft)->protocol().configuration(); };
+  const auto target = std::make_shared<model::Configuration>(members());
+  target->learners = {target->voters[lost]};
+  std::erase(target->voters, target->learners.front());
+  leading(kLeft)->change_membership(target, /*joint=*/true, [](const base::Status&) {});
+  ASSERT_TRUE(run_until([&] { return members() == *target; }));
+  start(lost, options());
+  ASSERT_TRUE(run_until([&] { return members().voters.size() == 3; }, Duration::seconds(60)));
+  EXPECT_TRUE(has_merged(lost));
+}
+
+// It leads only once it has applied all, and the others wait for it as long as it is heard.
+TEST_F(MergeTest, AChosenLeaderOfZabThatCannotApplyGivesWay) {
+  engine_ = "zab";
+  const std::size_t lost = crash_one_that_cannot_merge_again();
+  start(lost, options());
+  run_until([] { return false; }, Duration::seconds(3));
+  ASSERT_FALSE(has_merged(lost));
+  leading(kLeft)->transfer_leadership(model::NodeId(static_cast<std::uint32_t>(lost + 1)),
+                                      [](const base::Status&) {});
+  ASSERT_TRUE(run_until([&] { return leading(kLeft) == nullptr; }));
+  expect_filled(lost, 17, kKeys);
+}
+
+// Behind a merge the child waits for a checkpoint, and its state is deleted meanwhile.
+TEST_F(MergeTest, AChildThatIsDeletedBeforeItWasOpenIsFetchedAnew) {
+  const auto flush = std::make_shared<Duration>();
+  for (std::size_t i = 0; i < 3; ++i) {
+    machines_[i]->job_latency = [flush](unsigned lane) {
+      return lane == engine_memory::Options().lane ? *flush : Duration();
+    };
+  }
+  begin_with_two();
+  *flush = Duration::seconds(3);
+  order("shard/merge", R"({"shard":2})");
+  ASSERT_TRUE(run_until([&] { return has_merged(0); }));
+  order("shard/split", R"({"shard":2,"at":"key3"})");
+  ASSERT_TRUE(run_until([&] { return !has_merged(0); }));
+  constexpr model::ShardId kChild{4};
+  ASSERT_EQ(copy(0, kChild), nullptr);
+  copy(0, kLeft)->write_out();
+  machines_[0]->node->store()->delete_piece(kChild);
+  *flush = Duration();
+  EXPECT_TRUE(run_until(
+      [&] {
+        return copy(0, kChild) != nullptr && copy(0, kChild)->state_machine().bounds().has_value();
+      },
+      Duration::seconds(60)));
+}
+
 // What has not reached the engine goes with the state that a snapshot replaces. Were that all that
 // says that the right one has no keys any more, its deletion would take them along.
 TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
   keeps_log_ = false;
   begin_with_two();
   order("shard/merge", R"({"shard":2})");
-  const auto has_merged = [this](std::size_t i) {
-    return copy(i, kLeft)->state_machine().bounds().value().upper.empty();
-  };
   ASSERT_TRUE(run_until([&] { return has_merged(0) && has_merged(1) && has_merged(2); }));
   const std::size_t ahead = leading(kLeft)->leader().value() - 1;
   const std::size_t behind = (ahead + 1) % 3;
@@ -314,18 +372,17 @@ TEST_F(MergeTest, WhatIsSplitOffBehindAMergeBeginsWhenACheckpointHasThat) {
   begin_with_two();
   order("shard/merge", R"({"shard":2})");
   std::array<std::uint64_t, 3> checkpoints{};
-  const auto has_merged = [&](std::size_t i) {
-    const auto& bounds = copy(i, kLeft)->state_machine().bounds();
-    const bool has = bounds.has_value() && bounds->upper.empty();
+  const auto look_at = [&](std::size_t i) {
+    const bool has = has_merged(i);
     if (!has) {
       checkpoints[i] = machines_[i]->node->store()->status().checkpoints;
     }
     return has;
   };
   ASSERT_TRUE(run_until([&] {
-    const bool first = has_merged(0);
-    const bool second = has_merged(1);
-    return has_merged(2) && first && second;
+    const bool first = look_at(0);
+    const bool second = look_at(1);
+    return look_at(2) && first && second;
   }));
   order("shard/split", R"({"shard":2,"at":"key3"})");
   constexpr model::ShardId kChild{4};

@@ -206,7 +206,23 @@ void Admin::step(const AdminRequest& request, OnReply on_reply) {
     merges_.carry_out(*step, std::move(on_reply));
     return;
   }
-  carry_out(parts_.store, *step, [done = std::move(on_reply)](base::Status status) mutable {
+  step_when_confirmed(*step, confirmations_for(parts_.store, *step), std::move(on_reply));
+}
+
+void Admin::step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
+                                OnReply on_reply) {
+  if (!confirmations.empty()) {
+    const ShardStep asked = confirmations.back();
+    confirmations.pop_back();
+    ask_step(asked.nodes.front().node, asked,
+             [this, step, left = std::move(confirmations),
+              done = std::move(on_reply)](base::Result<std::string> answer) mutable {
+               answer.has_value() ? step_when_confirmed(step, std::move(left), std::move(done))
+                                  : done(std::move(answer));
+             });
+    return;
+  }
+  carry_out(parts_.store, step, [done = std::move(on_reply)](base::Status status) mutable {
     done(status.has_value() ? base::Result<std::string>(std::string())
                             : std::unexpected(std::move(status).error()));
   });

@@ -99,6 +99,8 @@ class Admin {
   void transfer(const AdminRequest& request, OnReply on_reply);
   void change(const AdminRequest& request, OnReply on_reply);
   void step(const AdminRequest& request, OnReply on_reply);
+  void step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
+                           OnReply on_reply);
   void expire();
   void arm();
   [[nodiscard]] std::string leader_address() const;

@@ -65,6 +65,7 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
     case ShardStepKind::transfer:
     case ShardStepKind::split:
     case ShardStepKind::merge:
+    case ShardStepKind::confirm_copy:
       break;
   }
   return base::fail(base::ErrorCode::invalid_argument, "no change of the membership");
@@ -162,6 +163,9 @@ std::string encode(const ShardStep& step) {
     codec::encode_merge(*step.merge, merge);
     writer.bytes(merge);
   }
+  if (step.kind == ShardStepKind::confirm_copy) {
+    writer.varint(step.applied.value());
+  }
   return out;
 }
 
@@ -169,7 +173,7 @@ base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t version = in.u8();
   const std::uint8_t kind = in.u8();
-  if (version < kVersion || version > kVersionWithController || kind < 1 || kind > 6) {
+  if (version < kVersion || version > kVersionWithController || kind < 1 || kind > 7) {
     return base::fail(in.ok() ? base::ErrorCode::format_unknown : base::ErrorCode::malformed,
                       "step of a shard");
   }
@@ -201,15 +205,53 @@ base::Result<ShardStep> decode_shard_step(base::ByteView encoded) {
     step.position = in.bytes();
     OSTRAKA_ASSIGN(step.merge, codec::decode_merge(in.bytes()));
   }
+  if (step.kind == ShardStepKind::confirm_copy) {
+    step.applied = model::LogIndex(in.varint());
+  }
   if (!in.finished() || !valid) {
     return base::fail(base::ErrorCode::malformed, "step of a shard");
   }
   return step;
 }
 
+std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step) {
+  std::vector<ShardStep> all;
+  replica::Replica* replica = store.find(step.shard);
+  if (step.kind != ShardStepKind::change_voters || replica == nullptr || !replica->leads() ||
+      replica->cluster_version() < model::kClusterVersionMerges ||
+      model::is_appointed(step.shard)) {
+    return all;
+  }
+  const kv::StateMachine& state = replica->state_machine();
+  if (!state.bounds().has_value() || state.bounds()->epoch <= model::Epoch(1)) {
+    return all;  // nothing was ever merged into it
+  }
+  // Nothing is merged while there are learners: all merges lie in front of their admission.
+  const model::Configuration& now = replica->protocol().configuration();
+  const bool is_applied = state.configuration() != nullptr && *state.configuration() == now;
+  const model::LogIndex admitted =
+      is_applied ? state.configuration_index() : replica->protocol().status().last_index;
+  for (const model::Holder& voter : step.nodes) {
+    if (std::ranges::find(now.learners, voter.node, &model::Member::id) != now.learners.end()) {
+      all.push_back({.kind = ShardStepKind::confirm_copy,
+                     .shard = step.shard,
+                     .nodes = {voter},
+                     .applied = admitted});
+    }
+  }
+  return all;
+}
+
 void carry_out(store::Store& store, const ShardStep& step,
                std::move_only_function<void(base::Status)> on_done) {
   replica::Replica* replica = store.find(step.shard);
+  if (step.kind == ShardStepKind::confirm_copy) {
+    on_done(replica != nullptr && replica->applied() >= step.applied
+                ? base::Status()
+                : base::fail(base::ErrorCode::snapshot_required,
+                             "a new voter has not applied its log"));
+    return;
+  }
   if (replica == nullptr || !replica->leads()) {
     on_done(base::fail(base::ErrorCode::not_leader));
     return;

@@ -29,6 +29,7 @@ enum class ShardStepKind : std::uint8_t {
   transfer = 4,        // leadership, to the only one of `nodes`
   split = 5,           // `child` begins at `position`
   merge = 6,           // as `merge` says: node/internal/merge_steps.h
+  confirm_copy = 7,    // the only one of `nodes` has applied the log up to `applied`
 };
 
 struct ShardStep {
@@ -41,6 +42,7 @@ struct ShardStep {
   // Of the bounds that a split was judged by; 0: whichever.
   model::Epoch epoch = {};
   std::optional<codec::ShardMerge> merge = {};
+  model::LogIndex applied = {};
   // In which its sender led the home shard; 0: the step is not a controller's.
   model::Term controller = {};
   friend bool operator==(const ShardStep&, const ShardStep&) = default;
@@ -51,6 +53,11 @@ struct ShardStep {
 
 [[nodiscard]] std::string encode(const ShardStep& step);
 [[nodiscard]] base::Result<ShardStep> decode_shard_step(base::ByteView encoded);
+
+// Those to whom the step gives a vote, and what each has to confirm before. To have the log is not
+// enough: an old copy that is admitted again may meet a merge in it whose other shard it lacks. It
+// needs a snapshot then, and as the only voter it would get none.
+[[nodiscard]] std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& step);
 
 // All but `merge`. Errors: not_leader, stale_epoch (another configuration or controller), busy
 // (the shard is being merged), those of the change.

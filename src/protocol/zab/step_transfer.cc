@@ -3,6 +3,8 @@
 // of phase 0 may name anybody; discovery and synchronisation follow as after an election.
 #include "protocol/zab/zab.h"
 
+#include <algorithm>
+
 namespace ostraka::protocol::zab {
 
 void Zab::on(const TransferLeadership& event) {
@@ -48,7 +50,7 @@ void Zab::hand_over(model::NodeId to) {
 }
 
 void Zab::on_hand_over(const Message& message) {
-  if (!follows(message.from) || phase_ != Phase::broadcast || message.term != hard_.term) {
+  if (!follows(message.from) || phase_ < Phase::synchronisation || message.term != hard_.term) {
     return;
   }
   const model::NodeId to{static_cast<std::uint32_t>(message.hint_index.value())};
@@ -65,6 +67,24 @@ void Zab::on_hand_over(const Message& message) {
   } else {
     look_for_leader();
   }
+}
+
+// One whose state machine cannot apply the initial history would never open its epoch, and be
+// followed for ever. It waits until the others have said how they are.
+bool Zab::gives_way_unfit() {
+  if (phase_ != Phase::synchronisation || !parts_.leading.acknowledged || !disk_.unfit ||
+      now_ - parts_.leading.began < settings_.election_timeout_min) {
+    return false;
+  }
+  const auto heir = std::ranges::find_if(peers_, [this](const Peer& peer) {
+    return peer.id != self_ && peer.incoming && peer.adopted && !peer.unfit &&
+           now_ - peer.heard <= settings_.election_timeout_min;
+  });
+  if (heir == peers_.end()) {
+    return false;
+  }
+  hand_over(heir->id);
+  return true;
 }
 
 // To the follower that has most of the history, or to whom an election finds.

@@ -177,6 +177,9 @@ void Zab::on_heartbeat_timer() {
     give_up(Reason::no_epoch);
     return;
   }
+  if (gives_way_unfit()) {
+    return;
+  }
   if (parts_.leading.chosen) {
     for (const Peer& peer : peers_) {
       if (peer.joined && !peer.answered) {

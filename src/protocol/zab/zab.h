@@ -197,6 +197,7 @@ class Zab final : public Protocol {
   void advance_transfer();
   void hand_over(model::NodeId to);
   void resign();
+  [[nodiscard]] bool gives_way_unfit();
 
   // membership.cc
   void on(const ChangeMembership& event);

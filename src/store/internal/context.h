@@ -44,6 +44,8 @@ class Context {
   [[nodiscard]] virtual bool has_frozen(model::ShardId right, model::LogIndex frozen_at) = 0;
   // Apply waits for another shard's copy, perhaps for ever: the leader was asked for a snapshot.
   [[nodiscard]] virtual bool wants_snapshot(model::ShardId shard) const = 0;
+  // A shard was split, and the part that has some of its keys is not open yet.
+  [[nodiscard]] virtual bool awaits_child() const = 0;
   // A snapshot of the shard is on its way into the engine.
   [[nodiscard]] virtual bool is_installing(model::ShardId shard) const = 0;
 };

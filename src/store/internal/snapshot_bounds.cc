@@ -50,6 +50,10 @@ bool may_replace(Context& context, model::ShardId shard, const model::ShardBound
     const model::ShardBounds& theirs = *context.find(other)->state_machine().bounds();
     return !context.is_damaged() && theirs.epoch < incoming.epoch && theirs.lower > incoming.lower;
   };
+  // A child that is not open is not among those. A damaged engine needs its snapshot first.
+  if (context.awaits_child() && !context.is_damaged()) {
+    return false;
+  }
   return !is_absorbed(context.find(shard)->state_machine()) &&
          std::ranges::all_of(replaced_by(context, shard, incoming).merged, is_of_the_past);
 }

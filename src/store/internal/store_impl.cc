@@ -114,13 +114,19 @@ void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
 void Store::Impl::open_born() {
   for (const auto& [shard, child] : std::exchange(born_, {})) {
     const bool waits = !planted(base::PlantedBug::store_child_before_state);
-    if (replica::Replica* parent = find(shard); parent != nullptr && waits) {
-      parent->write_out();
+    replica::Replica* const parent = find(shard);
+    const bool is_written =
+        waits && (parent == nullptr || parent->write_out() == parent->applied());
+    // Deleted, or discarded with what its parent had not written. Awaited on, it could never be
+    // begun as a newcomer.
+    if (find(child) != nullptr || (is_written && !has_state(child).value_or(true))) {
+      continue;
     }
     const bool is_there = !waits || (is_kept(shard) && has_state(child).value_or(false));
-    if (!is_there || !open_shard(child, nullptr, {}, piece_options_).has_value()) {
+    // One that does not open is left to whoever follows the directory, and says why.
+    if (!is_there) {
       born_.emplace_back(shard, child);  // the engine takes no writes now
-    } else if (listener_ != nullptr) {
+    } else if (open_shard(child, nullptr, {}, piece_options_).has_value() && listener_ != nullptr) {
       listener_->on_split(shard, child);
     }
   }

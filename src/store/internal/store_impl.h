@@ -90,6 +90,7 @@ class Store::Impl final : public Context, public replica::Host {
     const auto waits = waiting_.find(shard);
     return waits != waiting_.end() && waits->second.asked_at != base::Instant();
   }
+  [[nodiscard]] bool awaits_child() const override { return !born_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
     return receiver_.is_installing(shard);
   }
