@@ -203,6 +203,7 @@ ostraka_module(
     shard_faults_test.h
     shard_metrics_test.cc
     shard_orders_test.cc
+    reported_bounds_test.cc
     shard_recovery_test.cc
     shard_report_test.cc
     snapshots_test.cc

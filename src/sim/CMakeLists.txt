@@ -81,6 +81,7 @@ set(scenario_names
     s27_flush
     s27_sealed
     s27_full_disks
+    s27_merging
     s27_mixed
     s27_past
     s27_paused

@@ -17,6 +17,9 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
   model::ShardRecord* last = nullptr;
   for (std::size_t i = left + 1; i < shards.size(); ++i) {
     model::ShardRecord& shard = shards[i];
+    if (shard.merged) {
+      continue;  // it may begin where an expected one does, and stand in front of it
+    }
     const bool is_in = shard.bounds.keyspace == shards[left].bounds.keyspace &&
                        is_behind(upper, shard.bounds.lower);
     if (shard.expected && !is_in && last != nullptr && shard.bounds.lower == upper &&
@@ -29,7 +32,7 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
     if (!is_in) {
       break;
     }
-    if (!shard.expected && !shard.merged) {
+    if (!shard.expected) {
       shard.merged = true;
       last = &shard;
     }
