@@ -31,10 +31,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
-    'keyspace create') words='--alone-after --cacert --cert --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
+    'keyspace create') words='--alone-after --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'keyspace alter') words='--alone-after --as --cacert --cert --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
     'shard') words='--help list merge move recover split transfer unpin' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
