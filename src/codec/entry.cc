@@ -88,8 +88,9 @@ base::Result<ShardMerge> decode_merge(base::ByteView encoded) {
   base::Reader in(encoded);
   const std::uint8_t version = in.u8();
   const std::uint8_t step = in.u8();
-  if (in.ok() && (version != kMergeFormatVersion || step < 1 || step > 4)) {
-    return base::fail(base::ErrorCode::format_unknown, "merge of shards");
+  if (version != kMergeFormatVersion || step < 1 || step > 4) {
+    return base::fail(in.ok() ? base::ErrorCode::format_unknown : base::ErrorCode::malformed,
+                      "merge of shards");
   }
   ShardMerge merge;
   merge.step = static_cast<MergeStep>(step);
