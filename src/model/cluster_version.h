@@ -29,8 +29,14 @@ inline constexpr ClusterVersion kClusterVersionPast{3};
 inline constexpr ClusterVersion kClusterVersionCutting{3};
 // The first one in which keyspaces are replicated other than by consensus.
 inline constexpr ClusterVersion kClusterVersionReplication{3};
-// The highest one that this program knows. Version 2 brought the entry that raises the version,
-// larger entries and frames, and shards; version 3 what is named above.
-inline constexpr ClusterVersion kClusterVersionNewest{3};
+// Replicas compare checksums, and snapshots state how many records they hold.
+inline constexpr ClusterVersion kClusterVersionVerification{4};
+// The controller maintains the voters of the home shard.
+inline constexpr ClusterVersion kClusterVersionManagedVoters{4};
+// The directory stores the pipeline order of a keyspace.
+inline constexpr ClusterVersion kClusterVersionPipelineOrder{4};
+// The highest version that this program knows. Version 2 brought the entry that raises the version,
+// larger entries and frames, and shards; versions 3 and 4 brought what is named above.
+inline constexpr ClusterVersion kClusterVersionNewest{4};
 
 }  // namespace ostraka::model
