@@ -10,7 +10,8 @@ function(_ostraka_pkg_config target module)
 endfunction()
 
 # Lua 5.1 built as C++, so that its errors run our destructors, with the libraries that scripts of
-# Redis expect. Static: a server needs no package of theirs.
+# Redis expect. It is linked statically because only then can the linker redirect its string
+# interning to src/script/internal/string_table.cc (docs/design/0032-lua-runtime.md).
 function(_ostraka_lua)
   find_path(OSTRAKA_LUA_HEADERS lua.hpp PATH_SUFFIXES lua5.1 REQUIRED)
   add_library(lua::lua INTERFACE IMPORTED GLOBAL)
@@ -20,6 +21,7 @@ function(_ostraka_lua)
     find_library(${found} lib${name}.a REQUIRED)
     target_link_libraries(lua::lua INTERFACE ${${found}})
   endforeach()
+  target_link_options(lua::lua INTERFACE LINKER:--wrap=_Z12luaS_newlstrP9lua_StatePKcm)
 endfunction()
 
 macro(_ostraka_find target)

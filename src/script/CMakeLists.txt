@@ -4,6 +4,7 @@ ostraka_module(
   SOURCES
     internal/compiled.cc
     internal/fiber.cc
+    internal/guards.cc
     internal/json.cc
     internal/library_functions.cc
     internal/machine.cc
@@ -12,6 +13,7 @@ ostraka_module(
     internal/redis_library.cc
     internal/sandbox.cc
     internal/string_search.cc
+    internal/string_table.cc
     internal/struct_pack.cc
     internal/values.cc
     lua_interpreter.cc
@@ -20,12 +22,16 @@ ostraka_module(
   INTERNAL_HEADERS
     internal/compiled.h
     internal/fiber.h
+    internal/guards.h
     internal/machine.h
     internal/pattern.h
     internal/sandbox.h
+    internal/string_table.h
     internal/values.h
   DEPS base port codec
   EXTERNAL lua::lua
   TESTS
+    guards_test.cc
     lua_interpreter_test.cc
-    pattern_test.cc)
+    pattern_test.cc
+    string_table_test.cc)

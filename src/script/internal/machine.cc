@@ -2,7 +2,9 @@
 
 #include "base/assert.h"
 #include "codec/resp_writer.h"
+#include "script/internal/guards.h"
 #include "script/internal/sandbox.h"
+#include "script/internal/string_table.h"
 #include "script/internal/values.h"
 
 #include <algorithm>
@@ -20,7 +22,6 @@ constexpr std::size_t kNoMemoryLimit = std::numeric_limits<std::size_t>::max();
 constexpr std::size_t kGarbageKept = std::size_t{8} << 20;
 // That one script may write.
 constexpr int kLogLinesMax = 100;
-constexpr char kBytecode = '\x1b';
 constexpr const char* kScriptName = "@user_script";
 constexpr const char* kLibraryName = "@user_function";
 // What the text of a library may take when it is loaded: the node does nothing else meanwhile.
@@ -33,17 +34,18 @@ int collect(lua_State* lua) {
 }
 
 int open_protected(lua_State* lua) {
+  check_string_table(lua);
   open_sandbox(lua);
   return 0;
 }
 
 // Compiles the text; pushes a function, or a message.
 int load(lua_State* lua, base::ByteView text, const char* name) {
-  if (text.starts_with(kBytecode)) {
+  if (is_bytecode(text)) {
     lua_pushfstring(lua, "%s:1: compiled code is not accepted", name + 1);
     return LUA_ERRSYNTAX;
   }
-  return luaL_loadbuffer(lua, text.data(), text.size(), name);
+  return compile(lua, text, name);
 }
 
 std::string compile_error(lua_State* lua, int status) {
@@ -120,7 +122,11 @@ void* Machine::allocate(void* self, void* block, std::size_t old_size, std::size
     machine.used_ -= old_size;
     return nullptr;
   }
-  if (new_size > old_size && new_size - old_size > machine.used_max_ - machine.used_) {
+  // A library can free what its earlier calls have kept, so the budget of one run does not bound a
+  // block. Lua's lexer and lua-cjson count the bytes of a string in an int (CVE-2025-46819).
+  const bool is_oversized = new_size > machine.options_.memory_bytes_max;
+  if (new_size > old_size &&
+      (is_oversized || new_size - old_size > machine.used_max_ - machine.used_)) {
     return nullptr;
   }
   void* const moved = std::realloc(block, new_size);

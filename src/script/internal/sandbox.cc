@@ -1,5 +1,6 @@
 #include "script/internal/sandbox.h"
 
+#include "script/internal/guards.h"
 #include "script/internal/machine.h"
 
 #include <cmath>
@@ -114,10 +115,7 @@ int protected_call(lua_State* lua) {
 }
 
 int load_text(lua_State* lua, const char* text, std::size_t size, const char* name) {
-  const int status = size > 0 && text[0] == '\x1b'
-                         ? (lua_pushliteral(lua, "compiled code is not accepted"), LUA_ERRSYNTAX)
-                         : luaL_loadbuffer(lua, text, size, name);
-  if (status == 0) {
+  if (compile(lua, {text, size}, name) == 0) {
     return 1;
   }
   lua_pushnil(lua);
@@ -247,18 +245,21 @@ void adapt_math(lua_State* lua) {
   set_function(lua, "randomseed", math_randomseed);
 }
 
+void adapt_bit(lua_State* lua) { guard(lua, checked_tohex, {"tohex"}); }
+
 void leave_as_is(lua_State* /*lua*/) {}
 
 // The functions of the base library; the table of globals is on the top.
 void take_functions(lua_State* lua) {
   take_over(lua, {"assert", "error", "gcinfo", "getmetatable", "ipairs", "next", "rawequal",
                   "rawget", "rawset", "select", "setmetatable", "tonumber", "tostring", "type",
-                  "unpack", "xpcall", "_VERSION"});
+                  "xpcall", "_VERSION"});
   guard(lua, change_first, {"rawset", "setmetatable"});
   guard(lua, read_first, {"rawget", "next"});
   lua_getfield(lua, -1, "next");
   lua_pushcclosure(lua, pairs, 1);
   lua_setfield(lua, -2, "pairs");
+  set_function(lua, "unpack", checked_unpack);
   set_function(lua, "pcall", protected_call);
   set_function(lua, "load", load_pieces);
   set_function(lua, "loadstring", load_string);
@@ -346,7 +347,8 @@ void open_sandbox(lua_State* lua) {
   take_library(lua, "table", adapt_table);
   take_library(lua, "string", adapt_string);
   take_library(lua, "math", adapt_math);
-  for (const char* name : {"coroutine", "cjson", "bit", "cmsgpack", "struct", "redis"}) {
+  take_library(lua, "bit", adapt_bit);
+  for (const char* name : {"coroutine", "cjson", "cmsgpack", "struct", "redis"}) {
     take_library(lua, name, leave_as_is);
   }
   open_library_globals(lua);
