@@ -49,9 +49,9 @@ def main():
         file = cluster.nodes[0].folder.parent / "users.acl"
         for node in cluster.nodes:
             node.flags += ["--aclfile", str(file)]
-        file.write_text(FIRST + "user more +nonsense\n")
+        file.write_text(FIRST + "user more +@nonsense\n")
         expect_refusal(["server", "--data-dir", str(file.parent / "d"), "--aclfile", str(file)],
-                       USAGE, "users.acl: line 5: user more, '+nonsense'")
+                       USAGE, "users.acl: line 5: user more, '+@nonsense'")
         file.write_text(FIRST)
         cluster.start_all()
         cluster.wait_for_leader()
@@ -71,7 +71,7 @@ def main():
             except redis.exceptions.RedisError:
                 pass
 
-        file.write_text("user shop on >first +nonsense\n")
+        file.write_text("user shop on >first +@nonsense\n")
         leader = cluster.leader()
         others = [node for node in cluster.nodes if node.name != leader]
         others[0].process.send_signal(signal.SIGHUP)

@@ -51,14 +51,45 @@ std::bitset<kCommandCount> commands_named(std::string_view name) {
   return named;
 }
 
+// Rules from a file of a newer Redis or Valkey name commands that do not exist here. A misspelt
+// category is still refused, because "-@dangerus" would leave many commands allowed.
+bool may_exist_elsewhere(std::string_view name) {
+  constexpr std::string_view kModuleCategories =
+      "@bloom @cms @cuckoo @json @search @tdigest @timeseries @topk";
+  if (name.starts_with('@')) {
+    return has_word(kModuleCategories, name);
+  }
+  return name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-|") == name.npos &&
+         !name.starts_with('|') && !name.ends_with('|') && std::ranges::count(name, '|') <= 1;
+}
+
+// For "select|0" the command SELECT. Null if the name has another form, or names a subcommand.
+const CommandSpec* command_before_argument(std::string_view name) {
+  const std::size_t bar = name.find('|');
+  if (bar == name.npos || bar + 1 == name.size()) {
+    return nullptr;
+  }
+  const CommandSpec* const spec = find_command(name.substr(0, bar));
+  return spec == nullptr || is_container(*spec) ? nullptr : spec;
+}
+
 std::string change_commands(User& user, base::ByteView rule) {
   const std::string text = lower(rule);
   const std::string_view name = std::string_view(text).substr(1);
   const std::bitset<kCommandCount> named = commands_named(name);
-  if (named.none()) {
+  if (const CommandSpec* const spec = command_before_argument(name); spec != nullptr) {
+    if (rule[0] == '-') {
+      return "a first argument can only be allowed: deny the command, then allow its arguments "
+             "(-select +select|0)";
+    }
+    user.first_arguments.emplace_back(spec->id, name.substr(name.find('|') + 1));
+  } else if (named.none() && !may_exist_elsewhere(name)) {
     return std::string(kUnknownCommand);
   }
   user.commands = rule[0] == '+' ? user.commands | named : user.commands & ~named;
+  std::erase_if(user.first_arguments, [&named](const auto& allowed) {
+    return named.test(static_cast<std::size_t>(allowed.first));
+  });
   // What was said earlier of the same commands counts no more.
   std::erase_if(user.command_rules, [&](const std::string& earlier) {
     const std::string_view other = std::string_view(earlier).substr(1);
@@ -87,6 +118,34 @@ std::string add_pattern(base::ByteView pattern, bool& has_all, std::vector<std::
     patterns.emplace_back(pattern);
   }
   return {};
+}
+
+// Rights to one pattern add up: "%R~a %W~a" is "~a".
+std::string add_key_pattern(User& user, base::ByteView pattern, bool reads, bool writes) {
+  reads = std::erase(user.read_only_keys, pattern) != 0 || reads;
+  writes = std::erase(user.write_only_keys, pattern) != 0 || writes;
+  if ((reads && writes) || user.has_all_keys || std::ranges::count(user.keys, pattern) != 0) {
+    const std::string error =
+        add_pattern(pattern, user.has_all_keys, user.keys, "allkeys", "resetkeys");
+    if (user.has_all_keys) {
+      user.read_only_keys.clear();
+      user.write_only_keys.clear();
+    }
+    return error;
+  }
+  (reads ? user.read_only_keys : user.write_only_keys).emplace_back(pattern);
+  return {};
+}
+
+// "%R~a*", "%W~a*" or "%RW~a*".
+std::string add_restricted_key_pattern(User& user, base::ByteView rule) {
+  const std::size_t tilde = rule.find('~');
+  const std::string access = lower(rule.substr(1, tilde - 1));
+  if (tilde == rule.npos || tilde + 1 == rule.size() || access.empty() ||
+      access.find_first_not_of("rw") != access.npos) {
+    return std::string(kSyntax);
+  }
+  return add_key_pattern(user, rule.substr(tilde + 1), access.contains('r'), access.contains('w'));
 }
 
 void add_password(User& user, std::string hash) {
@@ -123,6 +182,8 @@ bool apply_word(User& user, std::string_view word) {
   } else if (word == "allkeys" || word == "resetkeys") {
     user.has_all_keys = word == "allkeys";
     user.keys.clear();
+    user.read_only_keys.clear();
+    user.write_only_keys.clear();
   } else if (word == "allchannels" || word == "resetchannels") {
     user.has_all_channels = word == "allchannels";
     user.channels.clear();
@@ -131,9 +192,9 @@ bool apply_word(User& user, std::string_view word) {
   } else if (word == "reset") {
     user = {.name = user.name, .is_from_file = user.is_from_file};
   } else {
-    // They say how Redis treats RESTORE, and take away what cannot be given here.
-    return word == "sanitize-payload" || word == "skip-sanitize-payload" ||
-           word == "clearselectors";
+    // These only restate what always holds here: RESTORE checks its payload, no user has selectors,
+    // and every user may select every database.
+    return has_word("sanitize-payload skip-sanitize-payload clearselectors alldbs", word);
   }
   return true;
 }
@@ -154,9 +215,16 @@ std::shared_ptr<User> make_default() {
                                      .has_all_channels = true});
 }
 
+// Connections of a restricted `nopass` user have given no password. They must not inherit the
+// rights of a definition that asks for one.
+bool would_gain_rights_unproven(const User& before, const User& after) {
+  return before.is_on && before.needs_no_password && !before.may_do_all() &&
+         !(after.is_from_file && after.needs_no_password && after.is_on);
+}
+
 // Why the line is wrong; empty: the user has been added.
 std::string read_line(const std::vector<base::ByteView>& words, Users::ByName& users) {
-  if (words[0] != "user" || words.size() < 2) {
+  if (lower(words[0]) != "user" || words.size() < 2) {
     return "a line begins with: user NAME";
   }
   auto user = std::make_shared<User>(User{.name = std::string(words[1]), .is_from_file = true});
@@ -196,6 +264,10 @@ std::string apply_rule(User& user, base::ByteView rule) {
   if (apply_word(user, word)) {
     return {};
   }
+  if (word == "resetdbs" || word.starts_with("db=")) {
+    return "rights per database are not supported: restrict the keys (~PATTERN) or SELECT "
+           "(-select +select|0)";
+  }
   if (rule.size() < 2) {
     return std::string(kSyntax);
   }
@@ -209,15 +281,12 @@ std::string apply_rule(User& user, base::ByteView rule) {
     case '!':
       return change_passwords(user, rule);
     case '~':
-      return add_pattern(rule.substr(1), user.has_all_keys, user.keys, "allkeys", "resetkeys");
+      return add_key_pattern(user, rule.substr(1), true, true);
     case '&':
       return add_pattern(rule.substr(1), user.has_all_channels, user.channels, "allchannels",
                          "resetchannels");
     case '%':
-      if (word.starts_with("%rw~") || word.starts_with("%wr~")) {
-        return apply_rule(user, rule.substr(3));
-      }
-      return "keys that may only be read or only be written are not supported: give ~PATTERN";
+      return add_restricted_key_pattern(user, rule);
     case '(':
       return "selectors are not supported: give each set of rights a user of its own";
     default:
@@ -225,7 +294,27 @@ std::string apply_rule(User& user, base::ByteView rule) {
   }
 }
 
-std::string keys_of(const User& user) { return patterns_of('~', user.has_all_keys, user.keys); }
+std::vector<std::string> unknown_rules_of(const User& user) {
+  std::vector<std::string> unknown;
+  for (const std::string& rule : user.command_rules) {
+    const std::string_view name = std::string_view(rule).substr(1);
+    if (commands_named(name).none() && command_before_argument(name) == nullptr) {
+      unknown.push_back(rule);
+    }
+  }
+  return unknown;
+}
+
+std::string keys_of(const User& user) {
+  std::string text = patterns_of('~', user.has_all_keys, user.keys);
+  for (const std::string& pattern : user.read_only_keys) {
+    text.append(text.empty() ? "%R~" : " %R~").append(pattern);
+  }
+  for (const std::string& pattern : user.write_only_keys) {
+    text.append(text.empty() ? "%W~" : " %W~").append(pattern);
+  }
+  return text;
+}
 
 std::string channels_of(const User& user) {
   return patterns_of('&', user.has_all_channels, user.channels);
@@ -267,14 +356,18 @@ base::Status Users::load(base::ByteView text) {
   ByName read;
   std::size_t number = 1;
   for (std::size_t at = 0; at < text.size(); ++number) {
-    const std::size_t end = std::min(text.find('\n', at), text.size());
-    const std::vector<base::ByteView> words = words_of_rights(text.substr(at, end - at));
-    at = end + 1;
+    // A lone CR ends a line too; otherwise a comment would hide the rest of such a file.
+    const std::size_t end = std::min(text.find_first_of("\r\n", at), text.size());
+    const base::ByteView line = text.substr(at, end - at);
+    const std::vector<base::ByteView> words = words_of_rights(line);
+    at = end + (text.substr(end).starts_with("\r\n") ? 2 : 1);
     if (words.empty() || words[0].starts_with('#')) {
       continue;
     }
     if (const std::string error = read_line(words, read); !error.empty()) {
-      return bad(fmt::format("line {}: {}", number, error));
+      return bad(fmt::format(
+          "line {}: {}{}", number, error,
+          line.contains("\u00a0") ? " (the line has a no-break space; use ordinary spaces)" : ""));
     }
   }
   if (!read.contains(kDefaultUser)) {
@@ -282,7 +375,7 @@ base::Status Users::load(base::ByteView text) {
   }
   for (auto& [name, user] : users_) {  // connections point to them
     const auto now = read.find(name);
-    if (now == read.end()) {
+    if (now == read.end() || would_gain_rights_unproven(*user, *now->second)) {
       *user = {.name = name, .is_removed = true};
     } else {
       *user = std::move(*now->second);

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::gateway::resp {
@@ -28,8 +29,13 @@ struct User {
   std::vector<std::string> passwords = {};  // SHA-256, in 64 hexadecimal digits each
   std::bitset<kCommandCount> commands = {};
   std::vector<std::string> command_rules = {"-@all"};  // what made `commands`
+  // "+select|0": commands that are allowed only with this first argument, in lower case.
+  std::vector<std::pair<CommandId, std::string>> first_arguments = {};
   bool has_all_keys = false;
-  std::vector<std::string> keys = {};  // patterns
+  // Patterns: "~", "%R~" and "%W~". A pattern is in at most one of the three lists.
+  std::vector<std::string> keys = {};
+  std::vector<std::string> read_only_keys = {};
+  std::vector<std::string> write_only_keys = {};
   bool has_all_channels = false;
   std::vector<std::string> channels = {};
   bool is_from_file = false;  // else the default user, whose password is that of the node
@@ -45,6 +51,8 @@ struct User {
 
 // One word of a line, as "+get" or "~cache:*". Why it is none, in Redis' words; empty: done.
 [[nodiscard]] std::string apply_rule(User& user, base::ByteView rule);
+// The rules that name a command or category that this program lacks. They have no effect.
+[[nodiscard]] std::vector<std::string> unknown_rules_of(const User& user);
 // Commands, keys and channels, as apply_rule() takes them, separated by blanks.
 [[nodiscard]] std::string rights_of(const User& user);
 // The words of a line or of rights.
@@ -65,7 +73,8 @@ class Users {
   // There is only the default user, who may do everything.
   Users();
   // The text of a file, instead of what was. Error: invalid_argument, which names the line; then
-  // nothing has changed. Connections have the new rights of their user from their next command on.
+  // nothing has changed. Connections have the new rights of their user from their next command on,
+  // except that those of a restricted `nopass` user are closed when the user stops being `nopass`.
   [[nodiscard]] base::Status load(base::ByteView text);
   // Null: there is no such user.
   [[nodiscard]] std::shared_ptr<const User> find(base::ByteView name) const;

@@ -44,14 +44,19 @@ TEST(UsersFile, WhatWasSaidBeforeOfTheSameCommandsIsForgotten) {
 }
 
 TEST(UsersFile, AWrongLineIsNamedAndChangesNothing) {
-  EXPECT_EQ(error_of("user a +get\nuser b +foo"),
-            "line 2: user b, '+foo': Unknown command or category name in ACL");
+  EXPECT_EQ(error_of("user a +get\nuser b +@foo"),
+            "line 2: user b, '+@foo': Unknown command or category name in ACL");
   EXPECT_EQ(error_of("usr a"), "line 1: a line begins with: user NAME");
   EXPECT_EQ(error_of("user a\nuser a"), "line 2: user a stands there twice");
   EXPECT_NE(error_of("user a #12").find("exactly 64 characters"), std::string::npos);
   EXPECT_NE(error_of("user a ~* ~b").find("Try 'resetkeys'"), std::string::npos);
-  EXPECT_NE(error_of("user a %R~b").find("not supported"), std::string::npos);
+  EXPECT_NE(error_of("user a db=1").find("not supported"), std::string::npos);
+  EXPECT_NE(error_of("user a -select|1").find("can only be allowed"), std::string::npos);
+  for (const char* rule : {"%~a", "%X~a", "%R", "%R~", "-flushall,", "-config|get|x"}) {
+    EXPECT_NE(error_of(std::string("user a ") + rule), "") << rule;
+  }
   EXPECT_NE(error_of("user a (+get ~b)").find("not supported"), std::string::npos);
+  EXPECT_NE(error_of("user\u00a0a on").find("no-break space"), std::string::npos);
   // A password is not repeated: the text goes to the log.
   EXPECT_EQ(error_of("user a <secret").find("secret"), std::string::npos);
   Users users;
@@ -59,6 +64,22 @@ TEST(UsersFile, AWrongLineIsNamedAndChangesNothing) {
   ASSERT_FALSE(users.load("user b\nx").has_value());
   EXPECT_NE(users.find("a"), nullptr);
   EXPECT_EQ(users.find("b"), nullptr);
+}
+
+TEST(UsersFile, AcceptsTheRulesOfNewerServers) {
+  EXPECT_EQ(line_of("user a alldbs %R~r %W~w %R~both %W~both +select|0 -waitaof +@json", "a"),
+            "user a off ~both %R~r %W~w resetchannels -@all +select|0 -waitaof +@json");
+  EXPECT_EQ(line_of("user a %R~r %R~* %W~*", "a"), "user a off ~* resetchannels -@all");
+  Users users;
+  ASSERT_TRUE(users.load("user a +get -waitaof +select|0 +client|nothing").has_value());
+  EXPECT_EQ(unknown_rules_of(*users.find("a")),
+            (std::vector<std::string>{"-waitaof", "+client|nothing"}));
+}
+
+TEST(UsersFile, ACommentEndsAtEveryKindOfLineEnd) {
+  EXPECT_EQ(line_of("# users\ruser default off\r", "default"),
+            "user default off resetchannels -@all");
+  EXPECT_EQ(error_of("user a\r\nuser b\r\nx"), "line 3: a line begins with: user NAME");
 }
 
 TEST(UsersFile, RightsSurviveTheirText) {
@@ -136,6 +157,44 @@ TEST_F(UsersTest, WhoMayNotBeginATransactionDoesNothingOfItAndCanEndIt) {
 }
 
 // Keys are found as the command itself finds them, whatever its other words are.
+TEST_F(UsersTest, MayOnlyReadOrOnlyWriteSomeKeys) {
+  load("user app on >pw %R~r* %W~w* %R~x* %W~*y +@all");
+  const auto client = login("app");
+  EXPECT_EQ(client->command("GET r"), "$-1\r\n");
+  EXPECT_EQ(client->command("SET w 1"), "+OK\r\n");
+  EXPECT_EQ(client->command("EXISTS r w"), ":1\r\n");
+  EXPECT_EQ(client->command("COPY r w2"), ":0\r\n");
+  for (const char* command :
+       {"SET r 1", "DEL r", "GETDEL r", "GET w", "SET w 2 GET", "INCR w", "COPY w w2", "RENAME r w",
+        "HGETDEL w FIELDS 1 f", "HGETEX w FIELDS 1 f", "SORT r STORE r2", "INCR xy", "EXISTS z"}) {
+    EXPECT_EQ(client->command(command), kNoKey) << command;
+  }
+  EXPECT_EQ(client->command({"EVAL", "return redis.call('GET', 'r')", "0"}), "$-1\r\n");
+  EXPECT_NE(client->command({"EVAL", "return redis.call('GET', 'w')", "0"}).find("can't access"),
+            std::string::npos);
+}
+
+TEST_F(UsersTest, MayRunACommandWithAnAllowedFirstArgumentOnly) {
+  load("user app on >pw +@all -select +select|0 +select|2\nuser late on >pw +select|0 -@fast");
+  const auto client = login("app");
+  EXPECT_EQ(client->command("SELECT 2"), "+OK\r\n");
+  EXPECT_EQ(client->command("SELECT 1"), no_command("select"));
+  EXPECT_EQ(client->command({"EVAL", "return redis.call('SELECT', 0)", "0"}), "+OK\r\n");
+  EXPECT_NE(client->command({"EVAL", "return redis.call('SELECT', 1)", "0"}).find("can't run"),
+            std::string::npos);
+  EXPECT_EQ(login("late")->command("SELECT 0"), no_command("select"));
+}
+
+TEST_F(UsersTest, AConnectionWithoutAPasswordGainsNoRightsThatNeedOne) {
+  for (const char* file : {"user default on >pw ~* +@all", ""}) {
+    load("user default on nopass +ping");
+    const auto anonymous = world.connect();
+    ASSERT_EQ(anonymous->command("PING"), "+PONG\r\n");
+    load(file);
+    EXPECT_NE(anonymous->command("SET a 1"), "+OK\r\n") << file;
+  }
+}
+
 TEST_F(UsersTest, CannotHideAKeyBehindAnOption) {
   load("user app on >pw ~s* +@all");
   const auto admin = world.connect();

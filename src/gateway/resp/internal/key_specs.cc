@@ -38,6 +38,8 @@ constexpr KeyUse kKeyUses[] = {
     {"decr decrby eval evalsha fcall getex getset hincrby hincrbyfloat incr incrby incrbyfloat "
      "move setbit zincrby",
      kKeyReadAndChanged},
+    {"hgetex", kKeyReadAndChanged},
+    {"hgetdel", kKeyTakenFrom},
     {"bitfield set", "RW access update variable_flags"},
     {"blmpop blpop brpop bzmpop bzpopmax bzpopmin getdel lmpop lpop rpop spop zmpop zpopmax "
      "zpopmin",
@@ -124,6 +126,22 @@ std::vector<KeySpec> key_specs_of(const CommandSpec& spec) {
   return {{.flags = use.first, .at = spec.first_key}, from(spec.first_key + 1, use.others)};
 }
 
+std::string_view flags_of_key(const CommandSpec& spec, Arguments words, bool is_first_key) {
+  const auto has_option = [words](std::size_t from, std::string_view option) {
+    return std::ranges::any_of(words.subspan(from), [option](base::ByteView word) {
+      return equals_ignoring_case(word, option);
+    });
+  };
+  const KeyUse use = key_use_of(spec);
+  std::string_view flags = is_first_key || use.others.empty() ? use.first : use.others;
+  if (spec.id == CommandId::set) {
+    flags = has_option(3, "get") ? kKeyReadAndChanged : kKeyReplaced;
+  } else if (spec.id == CommandId::bitfield) {
+    flags = has_option(2, "set") || has_option(2, "incrby") ? kKeyReadAndChanged : kKeyRead;
+  }
+  return flags;
+}
+
 void write_flag_words(std::string_view flags, RespWriter& reply) {
   const std::vector<base::ByteView> words = words_of_rights(flags);
   reply.set(words.size());
@@ -183,21 +201,16 @@ void write_key_specs(const CommandSpec& spec, RespWriter& reply) {
   }
 }
 
+KeyAccess key_access(const CommandSpec& spec, Arguments words, bool is_first_key) {
+  const std::string_view flags = flags_of_key(spec, words, is_first_key);
+  return {.reads = has_word(flags, "access"),
+          .writes =
+              has_word(flags, "insert") || has_word(flags, "update") || has_word(flags, "delete")};
+}
+
 void write_key_flags(const CommandSpec& spec, Arguments words, bool is_first_key,
                      RespWriter& reply) {
-  const auto has_option = [words](std::size_t from, std::string_view option) {
-    return std::ranges::any_of(words.subspan(from), [option](base::ByteView word) {
-      return equals_ignoring_case(word, option);
-    });
-  };
-  const KeyUse use = key_use_of(spec);
-  std::string_view flags = is_first_key || use.others.empty() ? use.first : use.others;
-  if (spec.id == CommandId::set) {
-    flags = has_option(3, "get") ? kKeyReadAndChanged : kKeyReplaced;
-  } else if (spec.id == CommandId::bitfield) {
-    flags = has_option(2, "set") || has_option(2, "incrby") ? kKeyReadAndChanged : kKeyRead;
-  }
-  write_flag_words(flags, reply);
+  write_flag_words(flags_of_key(spec, words, is_first_key), reply);
 }
 
 }  // namespace ostraka::gateway::resp

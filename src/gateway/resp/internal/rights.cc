@@ -1,6 +1,7 @@
 #include "gateway/resp/internal/rights.h"
 
 #include "base/glob.h"
+#include "gateway/resp/internal/key_specs.h"
 #include "gateway/resp/internal/publishing.h"
 
 #include <fmt/format.h>
@@ -30,15 +31,33 @@ base::ByteView pattern_of_sort(const CommandSpec& spec, Arguments words) {
   return {};
 }
 
+// As in Redis, a single pattern must grant all that the command does to the key.
+bool may_access(const User& user, const CommandSpec& spec, Arguments words, base::ByteView key,
+                bool is_first_key) {
+  if (matches_any(user.keys, key)) {
+    return true;
+  }
+  const KeyAccess access = key_access(spec, words, is_first_key);
+  return (!access.writes && matches_any(user.read_only_keys, key)) ||
+         (!access.reads && matches_any(user.write_only_keys, key));
+}
+
+bool is_first_argument_allowed(const User& user, const CommandSpec& spec, Arguments words) {
+  return words.size() > 1 && std::ranges::any_of(user.first_arguments, [&](const auto& allowed) {
+           return allowed.first == spec.id && equals_ignoring_case(words[1], allowed.second);
+         });
+}
+
 MissingRight missing_key(const User& user, const CommandSpec& spec, Arguments words) {
   const KeyPositions keys = key_positions(spec, words);
   for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
-    if (!matches_any(user.keys, words[i])) {
+    if (!may_access(user, spec, words, words[i], i == keys.first)) {
       return {.any = true, .right = Right::key, .object = words[i]};
     }
   }
   const base::ByteView pattern = pattern_of_sort(spec, words);
-  return {.any = !pattern.empty(), .right = Right::key, .object = pattern};
+  const bool reads_all = std::ranges::count(user.read_only_keys, "*") != 0;
+  return {.any = !pattern.empty() && !reads_all, .right = Right::key, .object = pattern};
 }
 
 MissingRight missing_channel(const User& user, const CommandSpec& spec, Arguments words) {
@@ -63,7 +82,7 @@ MissingRight missing_right(const User& user, const CommandSpec& spec, Arguments 
   if (is_allowed_unauthenticated(spec.id)) {
     return {};
   }
-  if (!user.may_run(spec.id)) {
+  if (!user.may_run(spec.id) && !is_first_argument_allowed(user, spec, words)) {
     return {.any = true, .right = Right::command, .object = spec.name};
   }
   if (!user.has_all_keys) {
