@@ -30,6 +30,7 @@ ostraka_module(
     configuration.h
     directory.h
     directory_changes.h
+    element_cursor.h
     entry.h
     field_expiry.h
     gate.h

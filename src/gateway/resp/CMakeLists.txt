@@ -194,6 +194,7 @@ ostraka_module(
     internal/subscriptions.h
     internal/together.h
     internal/transaction_plan.h
+    internal/version_gates.h
     internal/walk.h
   DEPS base model port codec rdb router kv gateway/memory
   EXTERNAL fmt::fmt
@@ -225,6 +226,7 @@ ostraka_module(
     sort_test.cc
     sorted_set_test.cc
     streams_test.cc
+    string_limit_test.cc
     sync_test.cc
     test_shards.cc
     test_shards.h

@@ -1,5 +1,6 @@
 // SCAN: every key that is there all the time is given, whatever else happens and whichever node is
 // asked.
+#include "base/hash.h"
 #include "base/prng.h"
 #include "gateway/resp/internal/scan_cursor.h"
 #include "gateway/resp/test_world.h"
@@ -70,27 +71,38 @@ TEST(ScanCursor, SeparatorsAreTheShortestPrefixesBetweenTwoKeys) {
   EXPECT_EQ(separator_of("", "abcd"), "a");
 }
 
+constexpr std::uint64_t kExactInADouble = std::uint64_t{1} << 53U;
+
 TEST(ScanCursor, DecodingIsTheInverseOfEncoding) {
   base::Prng prng(3);
-  for (int i = 0; i < 2000; ++i) {
+  for (int i = 0; i < 4000; ++i) {
+    const bool is_short = i % 2 == 0;
+    const CursorFormat& format = is_short ? kShortCursors : kLongCursors;
     std::string bytes;
-    for (std::uint64_t n = 1 + prng.below(7); n > 0; --n) {
+    for (std::uint64_t n = 1 + prng.below(format.direct_bytes_max); n > 0; --n) {
       bytes.push_back(static_cast<char>(prng.below(256)));
     }
-    const std::uint64_t direct = encode_direct(bytes);
-    EXPECT_LT(direct, std::uint64_t{1} << 63U);
-    const auto decoded = decode_cursor(direct);
-    ASSERT_TRUE(decoded.has_value());
-    EXPECT_FALSE(decoded->anchor.has_value());
-    EXPECT_EQ(decoded->tail, bytes);
-
-    const std::string tail = bytes.substr(0, 4);
-    const auto number = static_cast<std::uint32_t>(prng.below(kAnchorNumbers));
-    const auto anchored = decode_cursor(encode_anchored(number, tail));
-    ASSERT_TRUE(anchored.has_value());
-    EXPECT_EQ(anchored->anchor, number);
-    EXPECT_EQ(anchored->tail, tail);
+    const std::string tail = bytes.substr(0, format.tail_bytes_max);
+    const auto number = static_cast<std::uint32_t>(prng.below(format.anchor_numbers()));
+    const std::uint64_t direct = encode_direct(format, bytes);
+    const std::uint64_t anchored = encode_anchored(format, number, tail);
+    for (const std::uint64_t cursor : {direct, anchored}) {
+      EXPECT_LT(cursor, std::uint64_t{1} << 63U);
+      EXPECT_EQ(cursor < kExactInADouble, is_short);
+      EXPECT_EQ(disguise_cursor(cursor) < kExactInADouble, is_short);
+      EXPECT_EQ(disguise_cursor(disguise_cursor(cursor)), cursor);
+      EXPECT_FALSE(is_short && decode_cursor(disguise_cursor(cursor)).has_value());
+      const auto decoded = decode_cursor(cursor);
+      ASSERT_TRUE(decoded.has_value());
+      EXPECT_EQ(decoded->anchor, cursor == direct ? std::nullopt : std::optional(number));
+      EXPECT_EQ(decoded->tail, cursor == direct ? bytes : tail);
+    }
   }
+}
+
+TEST(ScanCursor, LongCursorsAreThoseOfOlderReleases) {
+  EXPECT_EQ(encode_direct(kLongCursors, "ab"), 0x0261'6200'0000'0000U);
+  EXPECT_EQ(encode_anchored(kLongCursors, 0xabc'def1, "ab"), 0x5abc'def1'6162'0000U);
 }
 
 TEST(ScanCursor, NumbersThatNobodyGaveAreRefusedOrBoundedPositions) {
@@ -98,16 +110,102 @@ TEST(ScanCursor, NumbersThatNobodyGaveAreRefusedOrBoundedPositions) {
   EXPECT_FALSE(decode_cursor(std::uint64_t{1}).has_value());  // a position without length
   EXPECT_FALSE(decode_cursor((std::uint64_t{1} << 56U) | 1U).has_value());  // bytes beyond length
   base::Prng prng(4);
-  for (int i = 0; i < 2000; ++i) {
-    const std::uint64_t number = prng.next();
+  for (int i = 0; i < 4000; ++i) {
+    const std::uint64_t number = prng.next() >> (i % 2 == 0 ? 0U : 11U);
     const auto decoded = decode_cursor(number);
     if (!decoded.has_value()) {
       continue;
     }
-    EXPECT_EQ(decoded->anchor ? encode_anchored(*decoded->anchor, decoded->tail)
-                              : encode_direct(decoded->tail),
+    const CursorFormat& format = number < kExactInADouble ? kShortCursors : kLongCursors;
+    EXPECT_EQ(decoded->anchor ? encode_anchored(format, *decoded->anchor, decoded->tail)
+                              : encode_direct(format, decoded->tail),
               number);
   }
+}
+
+// The four commands, each over the same names.
+class ScanCommands : public ::testing::TestWithParam<std::string> {
+ protected:
+  void add(const std::vector<std::string>& names) {
+    std::string bytes;
+    for (const std::string& name : names) {
+      bytes += GetParam() == "SCAN"      ? testing::encode({"SET", name, "1"})
+               : GetParam() == "HSCAN c" ? testing::encode({"HSET", "c", name, "1"})
+               : GetParam() == "SSCAN c" ? testing::encode({"SADD", "c", name})
+                                         : testing::encode({"ZADD", "c", "1", name});
+      expected[name] = 1;
+    }
+    client->ask(bytes);
+  }
+  void SetUp() override {
+    std::vector<std::string> names;
+    for (int i = 0; i < 150; ++i) {
+      names.push_back("k" + std::to_string(i));
+      names.push_back("some:long:prefix:" + std::to_string(i));
+    }
+    add(names);
+  }
+  // Returns the next cursor.
+  std::uint64_t read_page(std::uint64_t cursor, int count = 5) {
+    const Page page = parse_page(client->command(GetParam() + " " + std::to_string(cursor) +
+                                                 " COUNT " + std::to_string(count)));
+    for (const std::string& name : page.keys) {
+      if (name != "1") {
+        ++seen[name];
+      }
+    }
+    return page.cursor.empty() ? 0 : std::stoull(page.cursor);
+  }
+
+  World world;
+  std::unique_ptr<Client> client = world.connect();
+  std::map<std::string, int> expected;
+  std::map<std::string, int> seen;
+};
+
+INSTANTIATE_TEST_SUITE_P(All, ScanCommands,
+                         ::testing::Values("SCAN", "HSCAN c", "SSCAN c", "ZSCAN c"));
+
+TEST_P(ScanCommands, EveryCursorIsExactInADouble) {
+  for (std::uint64_t cursor = read_page(0); cursor != 0; cursor = read_page(cursor)) {
+    ASSERT_LT(cursor, kExactInADouble);
+  }
+  EXPECT_EQ(seen, expected);
+}
+
+TEST_P(ScanCommands, AScanSurvivesTheChangeOfTheClusterVersion) {
+  for (const int pages_before : {3, 40}) {
+    seen.clear();
+    world.info.version = model::ClusterVersion{3};
+    std::uint64_t cursor = 0;
+    for (int page = 0; page < pages_before; ++page) {
+      cursor = read_page(cursor);
+    }
+    ASSERT_GE(cursor, kExactInADouble) << "older nodes read only long cursors";
+    world.info.version = model::ClusterVersion{4};
+    while ((cursor = read_page(cursor)) != 0) {
+      ASSERT_LT(cursor, kExactInADouble);
+    }
+    EXPECT_EQ(seen, expected);
+  }
+}
+
+TEST_P(ScanCommands, ElementsWithTheSameShortCursorComeOnce) {
+  std::map<std::uint64_t, std::string> by_cursor;
+  for (int i = 0;; ++i) {
+    const std::string name = "twin" + std::to_string(i);
+    const auto [first, is_new] = by_cursor.emplace(base::hash64(name) >> 32U, name);
+    if (!is_new) {
+      add({first->second, name});
+      break;
+    }
+  }
+  std::uint64_t cursor = read_page(0, 1);
+  for (std::size_t page = 0; cursor != 0 && page < expected.size(); ++page) {
+    cursor = read_page(cursor, 1);
+  }
+  EXPECT_EQ(cursor, 0U);
+  EXPECT_EQ(seen, expected);
 }
 
 TEST(Scan, GivesEveryKeyOnce) {

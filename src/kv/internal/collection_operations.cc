@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/glob.h"
+#include "codec/element_cursor.h"
 #include "kv/internal/number.h"
 #include "kv/internal/operation_flags.h"
 #include "kv/internal/operations.h"
@@ -308,14 +309,17 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
   if (found == Found::present) {
     const std::int64_t examined_max = std::clamp<std::int64_t>(operation.number2, 1, kScannedMax);
     MemberWalk walk(collection, static_cast<std::uint64_t>(operation.number));
+    const unsigned shift =
+        has_flag(operation, codec::kElementShortCursor) ? codec::kShortCursorShift : 0;
     std::uint64_t last = 0;
     for (std::int64_t i = 0; walk.valid(); ++i, walk.next()) {
+      const std::uint64_t cursor = walk.place() >> shift;
       const bool is_full = i >= examined_max || items_.size() > kScanBytesMax;
-      if (is_full && walk.place() != last) {
-        next = walk.place();
+      if (is_full && cursor != last) {
+        next = cursor;
         break;
       }
-      last = walk.place();
+      last = cursor;
       if (!walk.has_expired() && (!has_flag(operation, codec::kElementMatching) ||
                                   base::glob_matches(operation.key2, walk.key()))) {
         write_element(operation, walk.key(), walk.value(), items);

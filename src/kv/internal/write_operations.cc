@@ -4,6 +4,7 @@
 
 #include <cstring>
 #include <limits>
+#include <utility>
 
 namespace ostraka::kv {
 
@@ -116,7 +117,9 @@ base::Status Operations::append(const Operation& operation, Writer& out) {
     return {};
   }
   const std::size_t size = live ? slot->value.size() : 0;
-  if (!fits(size, operation.value.size())) {
+  const bool exceeds_limit =
+      operation.number > 0 && std::cmp_greater(size + operation.value.size(), operation.number);
+  if (exceeds_limit || !fits(size, operation.value.size())) {
     out.failure(Failure::too_long);
     return {};
   }

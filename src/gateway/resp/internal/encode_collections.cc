@@ -1,8 +1,10 @@
 // What hashes and sets have in common, and hashes.
 #include "codec/collection.h"
+#include "codec/element_cursor.h"
 #include "codec/resp_number.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/version_gates.h"
 
 #include <limits>
 #include <string>
@@ -184,6 +186,10 @@ bool encode_element_scan(const EncodeContext& context, Arguments words, Plan& pl
                  .number = static_cast<std::int64_t>(*cursor),
                  .number2 = 10,
                  .key = words[1]};
+  if (has_short_cursors(context.server)) {
+    scan.flags |= codec::kElementShortCursor;
+    scan.number = static_cast<std::int64_t>(codec::hash_of_cursor(*cursor));
+  }
   const auto refuse = [&](Render render) {
     plan.add({.code = OpCode::element_count,
               .keyspace = context.keyspace,

@@ -2,6 +2,7 @@
 #include "codec/siblings.h"
 #include "gateway/resp/internal/encoders.h"
 #include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/version_gates.h"
 
 #include <limits>
 
@@ -303,8 +304,12 @@ bool encode_increment(const EncodeContext& context, Arguments words, Plan& plan)
 }
 
 bool encode_append(const EncodeContext& context, Arguments words, Plan& plan) {
-  plan.add(
-      {.code = OpCode::append, .keyspace = context.keyspace, .key = words[1], .value = words[2]});
+  const std::size_t limit = limits_append(context.server) ? context.value_bytes_max : 0;
+  plan.add({.code = OpCode::append,
+            .keyspace = context.keyspace,
+            .number = static_cast<std::int64_t>(limit),
+            .key = words[1],
+            .value = words[2]});
   return true;
 }
 

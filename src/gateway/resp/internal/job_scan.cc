@@ -8,6 +8,7 @@
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/job.h"
 #include "gateway/resp/internal/scan_cursor.h"
+#include "gateway/resp/internal/version_gates.h"
 #include "gateway/resp/internal/walk.h"
 
 #include <algorithm>
@@ -55,6 +56,7 @@ class ScanJob final : public Job {
  public:
   JobNext start(JobContext& context, Arguments words) override {
     database_ = context.client.database;
+    format_ = has_short_cursors(context.server) ? kShortCursors : kLongCursors;
     const auto number = codec::parse_resp_unsigned(words[1]);
     const auto cursor = number ? decode_cursor(in_own_order(context, *number)) : std::nullopt;
     if (!cursor) {
@@ -231,8 +233,8 @@ class ScanJob final : public Job {
   // The page ends between two positions, or goes on to the end of their slot.
   JobNext hand_out(JobContext& context, base::ByteView last, base::ByteView next_one) {
     separator_ = separator_of(last, next_one);
-    if (database_.partition == model::Partition::slots && separator_.size() > kDirectBytesMax &&
-        ++slot_calls_ <= kSlotCallsMax) {
+    if (database_.partition == model::Partition::slots &&
+        separator_.size() > format_.direct_bytes_max && ++slot_calls_ <= kSlotCallsMax) {
       from_ = next_one;
       end_ = codec::slot_begin(codec::slot_of(codec::key_at(database_.partition, from_)) + 1U);
       count_ = kSlotKeysPerCall;
@@ -243,12 +245,12 @@ class ScanJob final : public Job {
 
   // Gives the separator a cursor: short ones have one, long ones need an anchor that is stored.
   JobNext hand_out(JobContext& context) {
-    if (separator_.size() <= kDirectBytesMax) {
-      return finish(context, encode_direct(separator_));
+    if (separator_.size() <= format_.direct_bytes_max) {
+      return finish(context, encode_direct(format_, separator_));
     }
     const bool same_anchor = !anchor_.empty() && separator_.starts_with(anchor_) &&
                              separator_.size() > anchor_.size() &&
-                             separator_.size() - anchor_.size() <= kTailBytesMax;
+                             separator_.size() - anchor_.size() <= format_.tail_bytes_max;
     if (!same_anchor) {
       anchor_ = anchor_of(separator_);
     }
@@ -256,9 +258,10 @@ class ScanJob final : public Job {
     const std::int64_t now = context.server.router.log_time_now().as_milliseconds();
     const auto known = context.server.cursors.number_of(
         anchor_, base::WallTime::from_milliseconds(now + lifetime.as_milliseconds() / 2));
-    if (known) {
-      return finish(context,
-                    encode_anchored(*known, base::ByteView(separator_).substr(anchor_.size())));
+    // An anchor that was stored for a long cursor may have a number that a short one cannot hold.
+    if (known && *known < format_.anchor_numbers()) {
+      return finish(context, encode_anchored(format_, *known,
+                                             base::ByteView(separator_).substr(anchor_.size())));
     }
     phase_ = Phase::storing;
     lives_until_ = now + lifetime.as_milliseconds();
@@ -267,7 +270,7 @@ class ScanJob final : public Job {
 
   // Takes the number if it is free; if it is taken, keeps what it has alive.
   JobNext store(JobContext& context) {
-    anchor_number_ = anchor_number(anchor_, probe_);
+    anchor_number_ = anchor_number(format_, anchor_, probe_);
     const std::string key = anchor_key(anchor_number_);
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = kCursorKeyspace,
@@ -296,7 +299,7 @@ class ScanJob final : public Job {
     }
     context.server.cursors.put(anchor_number_, anchor_,
                                base::WallTime::from_milliseconds(lives_until_));
-    return finish(context, encode_anchored(anchor_number_,
+    return finish(context, encode_anchored(format_, anchor_number_,
                                            base::ByteView(separator_).substr(anchor_.size())));
   }
 
@@ -310,6 +313,7 @@ class ScanJob final : public Job {
 
   Phase phase_ = Phase::paging;
   ChosenDatabase database_;
+  CursorFormat format_ = kLongCursors;  // of the cursor that is handed out
   bool has_pattern_ = false;
   std::string pattern_;
   bool no_type_fits_ = false;

@@ -8,15 +8,12 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// Bit 63 stays 0 (some clients read a signed number). Bit 62: anchored.
-// Direct:   bits 56-58 length 1-7, bits 0-55 the bytes, first byte highest.
-// Anchored: bits 60-61 length - 1, bits 32-59 number, bits 0-31 the bytes, first byte highest.
-constexpr std::uint64_t kAnchored = std::uint64_t{1} << 62U;
-constexpr unsigned kDirectLengthShift = 56;
-constexpr unsigned kTailLengthShift = 60;
-constexpr unsigned kNumberShift = 32;
-// Leaves room in the tail for a later separator that is one byte longer.
+// The tail of a new anchor. It fits both formats.
 constexpr std::size_t kFreshTailBytes = 3;
+
+const CursorFormat& format_of(std::uint64_t cursor) {
+  return (cursor >> 53U) == 0 ? kShortCursors : kLongCursors;
+}
 
 std::uint64_t pack(base::ByteView bytes, std::size_t width) {
   std::uint64_t packed = 0;
@@ -52,57 +49,57 @@ base::ByteView separator_of(base::ByteView low, base::ByteView high) {
   return high.substr(0, common + 1);
 }
 
-std::uint64_t encode_direct(base::ByteView separator) {
-  OSTRAKA_ASSERT(!separator.empty() && separator.size() <= kDirectBytesMax, "a short separator");
-  return (static_cast<std::uint64_t>(separator.size()) << kDirectLengthShift) |
-         pack(separator, kDirectBytesMax);
+std::uint64_t encode_direct(const CursorFormat& format, base::ByteView separator) {
+  const std::size_t width = format.direct_bytes_max;
+  OSTRAKA_ASSERT(!separator.empty() && separator.size() <= width, "a short separator");
+  return (std::uint64_t{separator.size()} << (8 * width)) | pack(separator, width);
 }
 
-std::uint64_t encode_anchored(std::uint32_t anchor, base::ByteView tail) {
-  OSTRAKA_ASSERT(!tail.empty() && tail.size() <= kTailBytesMax, "a short tail");
-  OSTRAKA_ASSERT(anchor < kAnchorNumbers, "a number of an anchor");
-  return kAnchored | (static_cast<std::uint64_t>(tail.size() - 1) << kTailLengthShift) |
-         (static_cast<std::uint64_t>(anchor) << kNumberShift) | pack(tail, kTailBytesMax);
+std::uint64_t encode_anchored(const CursorFormat& format, std::uint32_t anchor,
+                              base::ByteView tail) {
+  const std::size_t width = format.tail_bytes_max;
+  OSTRAKA_ASSERT(!tail.empty() && tail.size() <= width, "a short tail");
+  OSTRAKA_ASSERT(anchor < format.anchor_numbers(), "a number of an anchor");
+  const std::uint64_t upper = (std::uint64_t{tail.size() - 1} << format.anchor_bits) | anchor;
+  return format.anchored_flag | (upper << (8 * width)) | pack(tail, width);
 }
 
 std::optional<DecodedCursor> decode_cursor(std::uint64_t cursor) {
-  if ((cursor >> 63U) != 0) {
+  const CursorFormat& format = format_of(cursor);
+  const bool is_anchored = (cursor & format.anchored_flag) != 0;
+  const std::size_t width = is_anchored ? format.tail_bytes_max : format.direct_bytes_max;
+  const std::uint64_t upper = (cursor & ~format.anchored_flag) >> (8 * width);
+  // A stray high bit makes the length too large.
+  const std::uint64_t length = is_anchored ? (upper >> format.anchor_bits) + 1 : upper;
+  if (length > width || (length == 0 && cursor != 0)) {
     return std::nullopt;
   }
-  DecodedCursor decoded;
-  std::optional<std::string> bytes;
-  if ((cursor & kAnchored) != 0) {
-    const std::size_t length = ((cursor >> kTailLengthShift) & 3U) + 1;
-    bytes = unpack(cursor & 0xffff'ffffU, kTailBytesMax, length);
-    decoded.anchor = static_cast<std::uint32_t>((cursor >> kNumberShift) & (kAnchorNumbers - 1));
-  } else {
-    const std::size_t length = cursor >> kDirectLengthShift;
-    if (length > kDirectBytesMax || (length == 0 && cursor != 0)) {
-      return std::nullopt;
-    }
-    bytes =
-        unpack(cursor & ((std::uint64_t{1} << kDirectLengthShift) - 1), kDirectBytesMax, length);
-  }
+  std::optional<std::string> bytes = unpack(cursor, width, length);
   if (!bytes) {
     return std::nullopt;
   }
-  decoded.tail = std::move(*bytes);
+  DecodedCursor decoded{.anchor = {}, .tail = std::move(*bytes)};
+  if (is_anchored) {
+    decoded.anchor = static_cast<std::uint32_t>(upper % format.anchor_numbers());
+  }
   return decoded;
 }
 
-// The highest bit of an anchor's number; one above those of a direct cursor's length.
+// In a long cursor the flag is the highest bit of an anchor's number, and lies above the length of
+// a direct cursor.
 std::uint64_t disguise_cursor(std::uint64_t cursor) {
-  constexpr std::uint64_t kDisguise = std::uint64_t{1} << 59U;
-  return cursor == 0 || cursor == kDisguise ? cursor : cursor ^ kDisguise;
+  const std::uint64_t flag = format_of(cursor).disguise_flag;
+  return cursor == 0 || cursor == flag ? cursor : cursor ^ flag;
 }
 
 base::ByteView anchor_of(base::ByteView separator) {
-  OSTRAKA_ASSERT(separator.size() > kDirectBytesMax, "a long separator");
+  OSTRAKA_ASSERT(separator.size() > kFreshTailBytes, "a long separator");
   return separator.substr(0, separator.size() - kFreshTailBytes);
 }
 
-std::uint32_t anchor_number(base::ByteView anchor, std::uint32_t probe) {
-  return static_cast<std::uint32_t>((base::hash64(anchor) + probe) % kAnchorNumbers);
+std::uint32_t anchor_number(const CursorFormat& format, base::ByteView anchor,
+                            std::uint32_t probe) {
+  return static_cast<std::uint32_t>((base::hash64(anchor) + probe) % format.anchor_numbers());
 }
 
 }  // namespace ostraka::gateway::resp
