@@ -97,7 +97,7 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               versioned kv replica store router client gateway/resp gateway/http node lab/core
               protocol/appointed leaderless)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
-              engine_rocksdb script node)
+              engine_rocksdb script gateway/resp node)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/appointed port codec
