@@ -64,9 +64,11 @@ class ServerCommand final : public Command {
                     "on, or off: reads ask a quorum each time; for machines that may be stopped "
                     "without their clocks showing it, on all nodes alike (on)");
     app->add_option("--cache-mb", flags_.cache_mb,
-                    "MiB of memory for records that were read or written lately (320)");
+                    "MiB of memory for records that were read or written lately (320; less below 2 "
+                    "GiB of memory)");
     app->add_option("--client-memory-mb", flags_.client_memory_mb,
-                    "MiB of memory for requests and replies that clients leave half done (512)");
+                    "MiB of memory for requests and replies that clients leave half done (512; "
+                    "less below 2 GiB of memory)");
     app->add_option("--scrub-mb", flags_.scrub_mb,
                     "MiB of stored data read in a second to find damage; 0 = none (4)");
     app->add_option("--copy-mb", flags_.copy_mb,
@@ -153,6 +155,9 @@ class ServerCommand final : public Command {
     app.add_option("--peer-tls", flags_.peer_tls,
                    "TLS between the nodes: on, both (with those that speak it, while a cluster "
                    "moves) or off (off)");
+    app.add_option("--redis-cluster-tls", flags_.redis_cluster_tls,
+                   "TLS on the addresses of --redis-cluster: on, both (TLS and plaintext) or off "
+                   "(what --redis and --redis-tls serve)");
   }
 
   std::string config_;

@@ -66,9 +66,10 @@ struct Environment {
   EngineFactory open_engine;
   ProcessInfo& process;
   Log& log;
-  port::Interpreter* interpreter = nullptr;  // of clients' scripts; null: none are run
-  port::Network* secure_network = nullptr;   // encrypted, for clients; null: there is none
-  port::Network* peer_network = nullptr;     // to the other nodes; null: `network`
+  port::Interpreter* interpreter = nullptr;        // of clients' scripts; null: none are run
+  port::Network* secure_network = nullptr;         // encrypted, for clients; null: there is none
+  port::Network* peer_network = nullptr;           // to the other nodes; null: `network`
+  port::Network* redis_cluster_network = nullptr;  // of Options::redis_cluster; null: `network`
   [[nodiscard]] port::Network& to_peers() const {
     return peer_network == nullptr ? network : *peer_network;
   }

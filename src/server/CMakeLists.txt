@@ -5,7 +5,9 @@ ostraka_module(
     config_file.cc
     flags.cc
     internal/encryption.cc
+    internal/exposure.cc
     internal/linux_process.cc
+    internal/memory_limit.cc
     internal/service_manager.cc
     internal/stderr_log.cc
     recover.cc
@@ -20,11 +22,13 @@ ostraka_module(
     secrets.h
   INTERNAL_HEADERS
     internal/encryption.h
+    internal/exposure.h
     internal/linux_process.h
+    internal/memory_limit.h
     internal/service_manager.h
     internal/stderr_log.h
     internal/stop_limit.h
-  DEPS base model port net tls file engine_rocksdb node script protocol/engines
+  DEPS base model port net tls file engine_rocksdb gateway/resp node script protocol/engines
   EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
-  TESTS flags_test.cc lanes_test.cc secrets_test.cc
+  TESTS exposure_test.cc flags_test.cc lanes_test.cc memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

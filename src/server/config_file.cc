@@ -97,6 +97,7 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.text("tls-ca-cert-file", out.tls_ca_cert_file);
   table.text("tls-auth-clients", out.tls_auth_clients);
   table.text("peer-tls", out.peer_tls);
+  table.text("redis-cluster-tls", out.redis_cluster_tls);
   table.number("reactors", out.reactors);
   table.text("requirepass", out.requirepass);
   table.text("requirepass-file", out.requirepass_file);

@@ -1,7 +1,7 @@
 #include "server/flags.h"
 
-#include "net/address.h"
 #include "protocol/engines/engines.h"
+#include "server/internal/exposure.h"
 
 #include <fmt/format.h>
 
@@ -33,18 +33,9 @@ std::string lower(std::string text) {
   return text;
 }
 
-bool is_loopback(const std::string& address) {
-  const base::Result<net::Address> parsed = net::parse_address(address);
-  return parsed.has_value() && net::is_loopback(*parsed);
-}
-
 bool is_any(const std::string& address) {
   return address.starts_with("0.0.0.0:") || address.starts_with("[::]:") ||
          address.starts_with("*:") || address.starts_with(":");
-}
-
-bool has_password(const Settings& settings) {
-  return !settings.requirepass.empty() || !settings.requirepass_file.empty();
 }
 
 std::vector<std::string_view> names_of(const std::vector<node::InitialMember>& members) {
@@ -255,39 +246,6 @@ std::vector<Listening> listening(const Settings& settings) {
   return all;
 }
 
-base::Status check_exposure(const Settings& settings) {
-  if (settings.insecure) {
-    return {};
-  }
-  // The secret is what peers prove: it guards their port and no other. That port is first, since it
-  // wants both.
-  for (const auto& [flag, address] : listening(settings)) {
-    const bool is_for_peers = address == &settings.peer;
-    const bool is_tls = address == &settings.tls.redis || address == &settings.tls.http;
-    const bool asks_for_certificate =
-        is_for_peers ? settings.tls.peers == PeerTls::on
-                     : is_tls && settings.tls.of_clients == tls::Proof::required;
-    if (is_loopback(*address) || asks_for_certificate) {
-      continue;
-    }
-    if (!has_password(settings) || (is_for_peers && settings.peer_secret_file.empty())) {
-      return std::unexpected(
-          bad(fmt::format("--{} {} can be reached from other machines: give --requirepass-file{}, "
-                          "or say --insecure",
-                          flag, *address, is_for_peers ? " and --peer-secret" : "")));
-    }
-  }
-  for (const auto& [keyspace, address] : settings.redis_cluster) {
-    if (!is_loopback(address) && !has_password(settings)) {
-      return std::unexpected(bad(fmt::format(
-          "--redis-cluster {} can be reached from other machines: give --requirepass-file, or say "
-          "--insecure",
-          address)));
-    }
-  }
-  return {};
-}
-
 Flags merge(const Flags& given, const Flags& otherwise) {
   Flags out = otherwise;
   const auto take = [](auto& to, const auto& from) {
@@ -311,6 +269,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.tls_ca_cert_file, given.tls_ca_cert_file);
   take(out.tls_auth_clients, given.tls_auth_clients);
   take(out.peer_tls, given.peer_tls);
+  take(out.redis_cluster_tls, given.redis_cluster_tls);
   take(out.reactors, given.reactors);
   if (given.requirepass.has_value() || given.requirepass_file.has_value()) {
     out.requirepass = given.requirepass;

@@ -35,6 +35,7 @@ struct Flags {
   std::optional<std::string> tls_ca_cert_file = {};
   std::optional<std::string> tls_auth_clients = {};
   std::optional<std::string> peer_tls = {};
+  std::optional<std::string> redis_cluster_tls = {};
   std::optional<std::int64_t> reactors = {};
   std::optional<std::string> requirepass = {};
   std::optional<std::string> requirepass_file = {};
@@ -55,8 +56,8 @@ struct Flags {
   std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
 };
 
-// Whether nodes encrypt what they say to each other.
-enum class PeerTls : std::uint8_t {
+// Whether an address speaks TLS: the one for peers, or those for clients of Redis Cluster.
+enum class TlsMode : std::uint8_t {
   off,
   both,  // with whoever does: while a cluster moves
   on
@@ -69,10 +70,12 @@ struct TlsSettings {
   std::string key_file;
   std::string ca_cert_file;
   tls::Proof of_clients = tls::Proof::none;
-  PeerTls peers = PeerTls::off;
+  TlsMode peers = TlsMode::off;
+  TlsMode redis_cluster = TlsMode::off;
 
   [[nodiscard]] bool is_spoken() const {
-    return !redis.empty() || !http.empty() || peers != PeerTls::off;
+    return !redis.empty() || !http.empty() || peers != TlsMode::off ||
+           redis_cluster != TlsMode::off;
   }
 };
 
@@ -123,8 +126,6 @@ struct Listening {
 // `given` where present, else `otherwise`: a flag overrides the file. A password that is given, in
 // whatever form, hides one in another form.
 [[nodiscard]] Flags merge(const Flags& given, const Flags& otherwise);
-// Refuses to listen beyond this machine without secrets. Errors: invalid_argument.
-[[nodiscard]] base::Status check_exposure(const Settings& settings);
 // The part of settle() about TLS; the other addresses are settled.
 [[nodiscard]] base::Status settle_tls(const Flags& flags, Settings& out);
 // Defaults and checks. Errors: invalid_argument with the flag's name and what to do.

@@ -1,5 +1,6 @@
 #include "server/run.h"
 
+#include "base/assert.h"
 #include "base/prng.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "file/posix_file_system.h"
@@ -8,7 +9,9 @@
 #include "node/node.h"
 #include "script/lua_interpreter.h"
 #include "server/internal/encryption.h"
+#include "server/internal/exposure.h"
 #include "server/internal/linux_process.h"
+#include "server/internal/memory_limit.h"
 #include "server/internal/service_manager.h"
 #include "server/internal/stderr_log.h"
 #include "server/internal/stop_limit.h"
@@ -119,6 +122,30 @@ void warn_of_few_files(std::uint64_t limit, node::Log& log) {
   }
 }
 
+// As the flags give them, or else the defaults for this much memory.
+MemorySizes memory_sizes(const Settings& settings, const MemoryLimit& memory) {
+  const node::Options full;
+  const MemorySizes defaults = scale_defaults(
+      {.cache_bytes = full.state.cache_bytes, .client_bytes = full.redis.memory_bytes_max},
+      memory.bytes);
+  return {.cache_bytes = settings.cache_bytes.value_or(defaults.cache_bytes),
+          .client_bytes = settings.client_memory_bytes.value_or(defaults.client_bytes)};
+}
+
+// The kernel kills a process at its cgroup limit without a message, so the log names it beforehand.
+void report_memory(const Settings& settings, const MemoryLimit& memory, node::Log& log) {
+  const MemorySizes sizes = memory_sizes(settings, memory);
+  const bool is_short = memory.bytes < kMemoryBytesMin;
+  log.write(is_short ? node::LogLevel::warning : node::LogLevel::info,
+            fmt::format("memory: {} MiB available ({}), --cache-mb {}, --client-memory-mb {}{}",
+                        memory.bytes >> 20U, memory.source, sizes.cache_bytes >> 20U,
+                        sizes.client_bytes >> 20U,
+                        is_short ? fmt::format("; below the minimum of {} MiB, large values or "
+                                               "heavy load can make the node run out of memory",
+                                               kMemoryBytesMin >> 20U)
+                                 : std::string()));
+}
+
 // A server that may not use io_uring serves as well, with a thread for the log.
 void choose_log_io(const std::string& log_io, net::Reactor& reactor, node::Log& log) {
   if (log_io == "thread") {
@@ -143,7 +170,13 @@ const char* directory_advice(const base::Error& error) {
 }
 
 // Null, and the last line says why.
-std::unique_ptr<port::FileSystem> open_directory(const std::string& path) {
+std::unique_ptr<port::FileSystem> check_addresses_and_open_directory(const Settings& settings,
+                                                                     port::Network& network) {
+  if (const std::string problem = problem_of_addresses(settings, network); !problem.empty()) {
+    last_line(problem);
+    return nullptr;
+  }
+  const std::string& path = settings.data_dir;
   auto opened = file::open_file_system(path);
   if (!opened.has_value()) {
     last_line(fmt::format("data directory {}: {}{}", path, opened.error().context,
@@ -208,7 +241,7 @@ std::string draw_secret(std::size_t bytes) {
   return secret;
 }
 
-node::Options node_options(const RunOptions& options, Secrets secrets) {
+node::Options node_options(const RunOptions& options, Secrets secrets, const MemoryLimit& memory) {
   const Settings& settings = options.settings;
   node::Options out;
   out.name = settings.name;
@@ -238,12 +271,13 @@ node::Options node_options(const RunOptions& options, Secrets secrets) {
   out.seed = random_seed();
   out.redis.password = std::move(secrets.password);
   out.redis.draw_secret = draw_secret;
-  out.redis.memory_bytes_max = settings.client_memory_bytes.value_or(out.redis.memory_bytes_max);
+  const MemorySizes sizes = memory_sizes(settings, memory);
+  out.redis.memory_bytes_max = sizes.client_bytes;
   if (!settings.lease_reads) {
     // A clock that may be wrong by anything: this node keeps its promises and relies on none.
     out.store.protocol.clock_drift_per_mille = 1000;
   }
-  out.state.cache_bytes = settings.cache_bytes.value_or(out.state.cache_bytes);
+  out.state.cache_bytes = sizes.cache_bytes;
   out.store.scrub_bytes_per_second =
       settings.scrub_bytes.value_or(out.store.scrub_bytes_per_second);
   out.store.copy_bytes_per_second = settings.copy_bytes.value_or(out.store.copy_bytes_per_second);
@@ -270,33 +304,40 @@ void end_at_fatal(const Listener& listener) {
 }
 
 // False, and the last line says why.
-bool open_encryption(Encryption& encryption, const Settings& settings, port::Network& plain) {
+bool open_encryption(Encryption& encryption, std::size_t client_bytes, port::Network& plain) {
   if (const base::Status read = encryption.read_files(); !read.has_value()) {
     last_line(read.error().context);
     return false;
   }
-  encryption.open(plain,
-                  settings.client_memory_bytes.value_or(node::Options{}.redis.memory_bytes_max));
+  encryption.open(plain, client_bytes);
   return true;
 }
 
-std::string refusal_of_users(const Settings& settings, const base::Error& error) {
-  return fmt::format("--aclfile {}: {}", settings.aclfile, error.context);
+void log_warnings(const std::vector<std::string>& warnings, node::Log& log) {
+  for (const std::string& warning : warnings) {
+    log.write(node::LogLevel::warning, warning);
+  }
 }
 
 // With the secrets and users that files hold. None, and the last line says why.
-std::optional<node::Options> read_options(const RunOptions& options) {
+std::optional<node::Options> read_options(const RunOptions& options, const MemoryLimit& memory,
+                                          node::Log& log) {
   base::Result<Secrets> secrets = read_secrets(options.settings);
   if (!secrets.has_value()) {
     last_line(secrets.error().context);
     return std::nullopt;
   }
   const std::string users = std::move(secrets->users);
-  node::Options out = node_options(options, std::move(*secrets));
-  if (const base::Status read = out.redis.users->load(users); !read.has_value()) {
-    last_line(refusal_of_users(options.settings, read.error()));
+  const auto warnings = check_users(options.settings, users);
+  if (!warnings.has_value()) {
+    last_line(warnings.error().context);
     return std::nullopt;
   }
+  log_warnings(secrets->warnings, log);
+  log_warnings(*warnings, log);
+  node::Options out = node_options(options, std::move(*secrets), memory);
+  const base::Status loaded = out.redis.users->load(users);
+  OSTRAKA_ASSERT(loaded.has_value(), "check_users() has parsed the same text");
   return out;
 }
 
@@ -313,9 +354,14 @@ void read_files_again(const Settings& settings, Encryption& encryption, node::No
               fmt::format("SIGHUP: {}; the secrets stay as they were", secrets.error().context));
     return;
   }
-  if (const base::Status read = node.load_users(secrets->users); !read.has_value()) {
-    log.write(node::LogLevel::error, fmt::format("SIGHUP: {}; the users stay as they were",
-                                                 refusal_of_users(settings, read.error())));
+  log_warnings(secrets->warnings, log);
+  if (const auto warnings = check_users(settings, secrets->users); warnings.has_value()) {
+    log_warnings(*warnings, log);
+    const base::Status loaded = node.load_users(secrets->users);
+    OSTRAKA_ASSERT(loaded.has_value(), "check_users() has parsed the same text");
+  } else {
+    log.write(node::LogLevel::error,
+              fmt::format("SIGHUP: {}; the users stay as they were", warnings.error().context));
   }
   node.change_secrets(std::move(secrets->password), std::move(secrets->peer));
   log.write(node::LogLevel::info, "SIGHUP: the files with secrets were read again");
@@ -348,50 +394,47 @@ std::unique_ptr<port::Interpreter> make_interpreter(node::Log& log) {
 
 ExitCode run(const RunOptions& options) {
   ignore_harmless_signals();
-  std::optional<node::Options> prepared = read_options(options);
+  const MemoryLimit memory = find_memory_limit();
+  exit_when_out_of_memory(memory);
+  StderrLog log(options.settings.log_level);
+  std::optional<node::Options> prepared = read_options(options, memory, log);
   if (!prepared) {
     return ExitCode::usage;
   }
-  StderrLog log(options.settings.log_level);
   warn_of_few_files(raise_open_files_limit(), log);
   std::unique_ptr<port::FileSystem> files;  // outlives the reactor, whose jobs may still write
   net::Reactor reactor;
   prepared->redis.turn_began = [&reactor] { return reactor.turn_began(); };
   const std::unique_ptr<port::Network> network = net::make_network(reactor);
   Encryption encryption(reactor, options.settings.tls, log);
-  if (!open_encryption(encryption, options.settings, *network)) {
+  if (!open_encryption(encryption, prepared->redis.memory_bytes_max, *network)) {
     return ExitCode::usage;
   }
   LinuxProcess process(reactor, encryption);
-  if (const std::string problem = problem_of_addresses(options.settings, *network);
-      !problem.empty()) {
-    last_line(problem);
-    return ExitCode::failed;
-  }
-  files = open_directory(options.settings.data_dir);
+  files = check_addresses_and_open_directory(options.settings, *network);
   if (files == nullptr) {
     return ExitCode::failed;
   }
   const std::unique_ptr<port::Interpreter> interpreter = make_interpreter(log);
   ServiceManager manager(reactor, log);
   Listener listener(reactor, manager, options.settings);
-  auto node =
-      std::make_unique<node::Node>(node::Environment{.executor = reactor,
-                                                     .network = *network,
-                                                     .files = *files,
-                                                     .open_engine = open_engine,
-                                                     .process = process,
-                                                     .log = log,
-                                                     .interpreter = interpreter.get(),
-                                                     .secure_network = encryption.for_clients(),
-                                                     .peer_network = encryption.for_peers()},
-                                   std::move(*prepared), listener);
-  const base::Status started = node->start();
-  if (!started.has_value()) {
+  node::Environment environment{.executor = reactor,
+                                .network = *network,
+                                .files = *files,
+                                .open_engine = open_engine,
+                                .process = process,
+                                .log = log,
+                                .interpreter = interpreter.get(),
+                                .secure_network = encryption.for_clients(),
+                                .peer_network = encryption.for_peers(),
+                                .redis_cluster_network = encryption.for_redis_cluster()};
+  auto node = std::make_unique<node::Node>(std::move(environment), std::move(*prepared), listener);
+  if (const base::Status started = node->start(); !started.has_value()) {
     last_line(start_line(started.error()));
     return ExitCode::failed;
   }
   choose_log_io(options.settings.log_io, reactor, log);
+  report_memory(options.settings, memory, log);
   bool stopping = false;
   reactor.on_signals({SIGINT, SIGTERM, SIGHUP}, [&](int signal) {
     if (stopping) {

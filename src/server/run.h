@@ -17,6 +17,7 @@ enum class ExitCode : int {
   usage = 2,           // flags or configuration file
   storage_failed = 5,  // a write or sync of the data directory failed
   refused = 6,         // the cluster does not take this node or its data directory
+  out_of_memory = 7,   // an allocation failed
 };
 
 struct RunOptions {

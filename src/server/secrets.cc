@@ -6,6 +6,7 @@
 
 #include <fstream>
 #include <iterator>
+#include <string_view>
 #include <utility>
 
 namespace ostraka::server {
@@ -39,12 +40,31 @@ std::string line_of(std::string text) {
 
 }  // namespace
 
+std::string white_space_warning(const char* flag, const std::string& path,
+                                const std::string& secret) {
+  for (const std::string_view space : {" ", "\t", "\u00a0"}) {
+    if (secret.starts_with(space) || secret.ends_with(space)) {
+      return fmt::format(
+          "--{} {}: the line {} with white space, which counts as part of the secret; remove it if "
+          "that is not intended",
+          flag, path, secret.ends_with(space) ? "ends" : "begins");
+    }
+  }
+  return {};
+}
+
 // People type it elsewhere, so it must be what they see in the file.
 base::Result<std::string> read_password(const char* flag, const std::string& path) {
   OSTRAKA_ASSIGN(const std::string bytes, read_file(flag, path));
   base::Result<std::string> text = base::to_utf8(bytes);
   if (!text.has_value()) {
     return bad(flag, path, text.error().context);
+  }
+  // Lines after the first may be blank.
+  const std::size_t first_end = text->find('\n');
+  if (first_end != std::string::npos &&
+      text->find_first_not_of(" \t\r\n", first_end) == std::string::npos) {
+    text->resize(first_end);
   }
   std::string password = line_of(std::move(*text));
   if (password.empty()) {
@@ -57,9 +77,11 @@ base::Result<std::string> read_password(const char* flag, const std::string& pat
 }
 
 base::Result<Secrets> read_secrets(const Settings& settings) {
-  Secrets out{.password = settings.requirepass, .peer = {}, .users = {}};
+  Secrets out{.password = settings.requirepass, .peer = {}, .users = {}, .warnings = {}};
   if (!settings.requirepass_file.empty()) {
     OSTRAKA_ASSIGN(out.password, read_password("requirepass-file", settings.requirepass_file));
+    out.warnings.push_back(
+        white_space_warning("requirepass-file", settings.requirepass_file, out.password));
   }
   if (!settings.peer_secret_file.empty()) {
     OSTRAKA_ASSIGN(std::string text, read_file("peer-secret", settings.peer_secret_file));
@@ -67,6 +89,7 @@ base::Result<Secrets> read_secrets(const Settings& settings) {
     if (out.peer.size() < kPeerSecretMin) {
       return bad("peer-secret", settings.peer_secret_file, "fewer than 16 characters");
     }
+    out.warnings.push_back(white_space_warning("peer-secret", settings.peer_secret_file, out.peer));
   }
   if (!settings.aclfile.empty()) {
     OSTRAKA_ASSIGN(const std::string bytes, read_file("aclfile", settings.aclfile));
@@ -76,6 +99,7 @@ base::Result<Secrets> read_secrets(const Settings& settings) {
     }
     out.users = std::move(*text);
   }
+  std::erase(out.warnings, "");
   return out;
 }
 

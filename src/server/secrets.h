@@ -7,6 +7,7 @@
 #include "server/flags.h"
 
 #include <string>
+#include <vector>
 
 namespace ostraka::server {
 
@@ -14,7 +15,13 @@ struct Secrets {
   std::string password;  // of clients; empty: none is asked for
   std::string peer;      // shared by the nodes; empty: none
   std::string users;     // the text of --aclfile; empty: none is given
+  std::vector<std::string> warnings;
 };
+
+// A warning if the secret from this file begins or ends with white space; otherwise empty. The
+// white space stays part of the secret, because clients and other nodes may already rely on it.
+[[nodiscard]] std::string white_space_warning(const char* flag, const std::string& path,
+                                              const std::string& secret);
 
 // Errors: invalid_argument; the context names the flag, the file and what is wrong with it.
 // The one line of a file that `flag` (without dashes) names.

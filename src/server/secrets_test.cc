@@ -34,6 +34,7 @@ TEST_F(SecretsTest, APasswordIsTheOneLineOfItsFile) {
   EXPECT_EQ(password_of("secret"), "secret");
   EXPECT_EQ(password_of("two words\n"), "two words");
   EXPECT_EQ(password_of("secret\r\n"), "secret");
+  EXPECT_EQ(password_of("secret\r\n  \r\n"), "secret");
   EXPECT_EQ(password_of("\xEF\xBB\xBFsecret\n"), "secret");
   EXPECT_EQ(password_of(std::string("\xFF\xFEs\0e\0\n\0", 8)), "se");
 }
@@ -45,6 +46,18 @@ TEST_F(SecretsTest, AFileThatHoldsNoPasswordIsRefusedByItsCause) {
   const auto missing = read_password("requirepass-file", folder_ / "missing");
   ASSERT_FALSE(missing.has_value());
   EXPECT_NE(missing.error().context.find("missing: cannot be read"), std::string::npos);
+}
+
+TEST_F(SecretsTest, WhiteSpaceAroundAPasswordCountsAndIsReported) {
+  Settings settings;
+  settings.requirepass_file = folder_ / "password";
+  for (const std::string password : {"s3cret ", "s3cret\t", " s3cret", "s3cret\u00a0", "s3 cret"}) {
+    std::ofstream(settings.requirepass_file) << password << "\r\n";
+    const base::Result<Secrets> secrets = read_secrets(settings);
+    ASSERT_TRUE(secrets.has_value());
+    EXPECT_EQ(secrets->password, password);
+    EXPECT_EQ(secrets->warnings.size(), password == "s3 cret" ? 0U : 1U) << password;
+  }
 }
 
 TEST_F(SecretsTest, SettingsNameTheFiles) {

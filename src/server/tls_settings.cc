@@ -49,19 +49,32 @@ base::Status settle_proof(const Flags& flags, TlsSettings& out) {
   return {};
 }
 
+base::Result<TlsMode> parse_tls_mode(const char* flag, const std::string& asked) {
+  if (asked != "off" && asked != "both" && asked != "on") {
+    return bad(fmt::format("--{} '{}': on, both or off", flag, asked));
+  }
+  return asked == "on" ? TlsMode::on : asked == "both" ? TlsMode::both : TlsMode::off;
+}
+
 // Nodes show each other certificates, always.
 base::Status settle_peers(const Flags& flags, TlsSettings& out) {
   const std::string asked = flags.peer_tls.value_or("off");
-  if (asked != "off" && asked != "both" && asked != "on") {
-    return bad(fmt::format("--peer-tls '{}': on, both or off", asked));
-  }
-  if (asked != "off" && out.ca_cert_file.empty()) {
+  OSTRAKA_ASSIGN(out.peers, parse_tls_mode("peer-tls", asked));
+  if (out.peers != TlsMode::off && out.ca_cert_file.empty()) {
     return bad(
         fmt::format("--peer-tls {}: say with --tls-ca-cert-file which authority signs the "
                     "certificates of the nodes",
                     asked));
   }
-  out.peers = asked == "on" ? PeerTls::on : asked == "both" ? PeerTls::both : PeerTls::off;
+  return {};
+}
+
+// A keyspace has one cluster address. By default it serves the clients that the ordinary addresses
+// serve, so that closing the plaintext address leaves no other one open.
+base::Status settle_redis_cluster(const Flags& flags, Settings& out) {
+  const char* const usual = out.tls.redis.empty() ? "off" : out.redis.empty() ? "on" : "both";
+  OSTRAKA_ASSIGN(out.tls.redis_cluster,
+                 parse_tls_mode("redis-cluster-tls", flags.redis_cluster_tls.value_or(usual)));
   return {};
 }
 
@@ -77,6 +90,7 @@ base::Status settle_tls(const Flags& flags, Settings& out) {
   OSTRAKA_TRY(settle_plain("redis", out.redis, tls.redis));
   OSTRAKA_TRY(settle_plain("http", out.http, tls.http));
   OSTRAKA_TRY(settle_peers(flags, tls));
+  OSTRAKA_TRY(settle_redis_cluster(flags, out));
   const bool has_files = !tls.cert_file.empty() && !tls.key_file.empty();
   if (tls.is_spoken() && !has_files) {
     return bad("TLS needs --tls-cert-file and --tls-key-file");

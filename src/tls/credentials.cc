@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
@@ -111,7 +112,10 @@ base::Status use_authorities(SSL_CTX& context, const NamedFile& file) {
 std::shared_ptr<SSL_CTX> make_context() {
   const std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_method()), &SSL_CTX_free);
   OSTRAKA_ASSERT(context != nullptr, "OpenSSL has no memory or no configuration");
-  SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  // The system's policy is in the context already, and may demand more. 0 means no minimum.
+  if (SSL_CTX_get_min_proto_version(context.get()) < TLS1_2_VERSION) {
+    SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
+  }
   SSL_CTX_set_options(context.get(), SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
   // A connection without traffic holds no buffers.
   SSL_CTX_set_mode(context.get(), SSL_MODE_RELEASE_BUFFERS);
@@ -153,6 +157,12 @@ base::Result<Credentials> Credentials::load(const Files& files) {
     OSTRAKA_TRY(use_authorities(context, files.authorities));
   }
   return out;
+}
+
+bool Credentials::allows_client_auth() const {
+  X509* const own = SSL_CTX_get0_certificate(context_.get());
+  // Without the extension every usage is reported as allowed.
+  return own != nullptr && (X509_get_extended_key_usage(own) & XKU_SSL_CLIENT) != 0;
 }
 
 std::string date_of(base::WallTime time) {

@@ -36,6 +36,9 @@ class Credentials {
   [[nodiscard]] base::WallTime ends_at() const { return ends_at_; }
   // Whom the certificate is for: its alternative names and addresses.
   [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
+  // False if the certificate has an extendedKeyUsage without clientAuth, or there is no
+  // certificate.
+  [[nodiscard]] bool allows_client_auth() const;
   [[nodiscard]] ssl_ctx_st& context() const { return *context_; }
 
  private:

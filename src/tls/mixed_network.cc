@@ -49,7 +49,7 @@ class SortingNetwork final : public port::Network {
   void look_at(std::unique_ptr<port::Stream> stream, const std::weak_ptr<OnAccept>& secure,
                const std::weak_ptr<OnAccept>& plain) {
     if (undecided_.size() >= kUndecidedMax) {
-      undecided_.erase(undecided_.begin());
+      decide(undecided_.begin()->first, false);  // dropping it would lose clients in a burst
     }
     const std::uint64_t id = ++last_id_;
     Undecided& one = undecided_[id];

@@ -1,5 +1,5 @@
-// For the time in which a cluster moves to TLS: port::Network that speaks it with whoever does, and
-// plainly with the others.
+// A port::Network that speaks TLS with whoever does, and plainly with the others: for the time in
+// which a cluster moves to TLS, and for Redis Cluster addresses that serve both kinds of client.
 //
 // A caller whose first byte begins no TLS speaks plainly, and so does one that says nothing for a
 // moment: in the protocol between nodes the one who is called speaks first. Who is dialled and does

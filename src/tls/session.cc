@@ -102,17 +102,21 @@ base::Error translate(int reason, const std::string& text) {
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_TLSV1_ALERT_PROTOCOL_VERSION:
       return {base::ErrorCode::malformed,
-              "both sides have no version of TLS from 1.2 on in common"};
+              "both sides have no version of TLS from 1.2 on in common; the system's OpenSSL "
+              "policy may allow only 1.3"};
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
       return {base::ErrorCode::unauthenticated, "the other side shows no certificate"};
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
       return {base::ErrorCode::unauthenticated, "the other side asks for a certificate"};
+    case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
+      return {base::ErrorCode::unauthenticated,
+              "the other side refuses this certificate's purpose: its extendedKeyUsage needs "
+              "clientAuth to connect and serverAuth to accept connections"};
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_EXPIRED:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
-    case SSL_R_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE:
     case SSL_R_TLSV1_ALERT_ACCESS_DENIED:
       return {base::ErrorCode::unauthenticated,
               "the other side does not believe this certificate (" + text + ")"};
@@ -215,9 +219,13 @@ base::Error Session::failure() const {
   const long judgement = SSL_get_verify_result(ssl_.get());
   const std::string text = internal::take_openssl_error();
   if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED) {
+    std::string cause = X509_verify_cert_error_string(judgement);
+    if (judgement == X509_V_ERR_INVALID_PURPOSE) {
+      cause += SSL_is_server(ssl_.get()) != 0 ? "; its extendedKeyUsage must include clientAuth"
+                                              : "; its extendedKeyUsage must include serverAuth";
+    }
     return {base::ErrorCode::unauthenticated,
-            std::string("the other side's certificate is not believed: ") +
-                X509_verify_cert_error_string(judgement)};
+            "the other side's certificate is not believed: " + cause};
   }
   return translate(reason, text);
 }

@@ -2,6 +2,8 @@
 
 #include "server/secrets.h"
 
+#include <cstdio>
+
 namespace ostraka::cli {
 
 void add_password_flags(CLI::App& app, std::string& password) {
@@ -18,6 +20,11 @@ void add_password_flags(CLI::App& app, std::string& password) {
           throw CLI::ValidationError(read.error().context);
         }
         password = *read;
+        if (const std::string warning =
+                server::white_space_warning("password-file", path, password);
+            !warning.empty()) {
+          std::fputs(("ostraka: warning: " + warning + "\n").c_str(), stderr);
+        }
       },
       "File whose one line is the password");
 }

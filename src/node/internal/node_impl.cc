@@ -469,7 +469,8 @@ base::Status Node::Impl::open_cluster_addresses() {
     opened.server = std::make_unique<gateway::resp::Server>(
         environment.executor, environment.network, parts.distribution->router(), std::move(redis),
         reporting_);
-    OSTRAKA_TRY(opened.server->start(listens));
+    port::Network* const own = environment.redis_cluster_network;
+    OSTRAKA_TRY(opened.server->listen(own == nullptr ? environment.network : *own, listens));
     reached[keyspace] = reached_at(listens);
   }
   parts.distribution->announce(std::move(reached));

@@ -41,27 +41,37 @@ base::Status Encryption::read_files() {
   log_.write(node::LogLevel::info,
              fmt::format("TLS: the certificate of {} is good until {}", settings_.cert_file,
                          tls::date_of(credentials_.ends_at())));
+  if (settings_.peers != TlsMode::off && !credentials_.allows_client_auth()) {
+    log_.write(node::LogLevel::error,
+               fmt::format("TLS: the certificate of {} lacks clientAuth, so other nodes refuse "
+                           "connections from this one; --peer-tls needs a certificate with "
+                           "extendedKeyUsage=serverAuth,clientAuth",
+                           settings_.cert_file));
+  }
   warn_of_end();
   return {};
 }
 
 void Encryption::open(port::Network& plain, std::size_t client_bytes) {
   const auto log = [this](std::string_view line) { log_.write(node::LogLevel::warning, line); };
+  const auto network_for = [&](TlsMode mode, const tls::NetworkOptions& options) {
+    return mode == TlsMode::on ? tls::make_network(executor_, plain, credentials_, options)
+           : mode == TlsMode::both
+               ? tls::make_mixed_network(executor_, plain, credentials_, options)
+               : nullptr;
+  };
+  const tls::NetworkOptions of_clients{.of_callers = settings_.of_clients,
+                                       .handshakes_max = client_bytes / 8 / kHandshakeBytes,
+                                       .log = log};
   if (!settings_.redis.empty() || !settings_.http.empty()) {
-    for_clients_ = tls::make_network(executor_, plain, credentials_,
-                                     {.of_callers = settings_.of_clients,
-                                      .handshakes_max = client_bytes / 8 / kHandshakeBytes,
-                                      .log = log});
+    for_clients_ = network_for(TlsMode::on, of_clients);
   }
+  for_redis_cluster_ = network_for(settings_.redis_cluster, of_clients);
   const tls::NetworkOptions of_nodes{.of_callers = tls::Proof::of_node,
                                      .of_called = tls::Proof::of_node,
                                      .handshake_lane = kLaneOfNodes,
                                      .log = log};
-  if (settings_.peers == PeerTls::on) {
-    for_peers_ = tls::make_network(executor_, plain, credentials_, of_nodes);
-  } else if (settings_.peers == PeerTls::both) {
-    for_peers_ = tls::make_mixed_network(executor_, plain, credentials_, of_nodes);
-  }
+  for_peers_ = network_for(settings_.peers, of_nodes);
 }
 
 void Encryption::warn_of_end() {

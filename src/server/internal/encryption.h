@@ -25,10 +25,12 @@ class Encryption {
   // Reads the files: at the start, and when they have changed. Wrong ones change nothing. Errors:
   // invalid_argument; the context names the flag, the file and what is wrong with it.
   [[nodiscard]] base::Status read_files();
-  // After read_files(), once. Clients that shake hands hold at most an eighth of `client_bytes`.
+  // After read_files(), once. Handshakes hold at most an eighth of `client_bytes` per network.
   void open(port::Network& plain, std::size_t client_bytes);
   // Null: clients are not served with TLS.
   [[nodiscard]] port::Network* for_clients() { return for_clients_.get(); }
+  // Null: the addresses for clients of Redis Cluster are plaintext.
+  [[nodiscard]] port::Network* for_redis_cluster() { return for_redis_cluster_.get(); }
   // Null: nodes speak plainly.
   [[nodiscard]] port::Network* for_peers() { return for_peers_.get(); }
   void append_metrics(base::MetricsText& out) const;
@@ -41,6 +43,7 @@ class Encryption {
   node::Log& log_;
   tls::Credentials credentials_;
   std::unique_ptr<port::Network> for_clients_;
+  std::unique_ptr<port::Network> for_redis_cluster_;
   std::unique_ptr<port::Network> for_peers_;
   std::unique_ptr<port::Timer> warning_;
 };

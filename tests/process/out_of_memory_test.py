@@ -1,0 +1,36 @@
+"""A node that runs out of memory says so, and has its data when it is given more."""
+
+import contextlib
+import sys
+
+from harness import Cluster, wait_until
+
+OUT_OF_MEMORY = 7
+LIMITED = ["sh", "-c", 'ulimit -v 500000 && exec "$@"', "sh"]
+
+
+def main():
+    with Cluster(1) as cluster:
+        node = cluster.nodes[0]
+        node.prefix = LIMITED
+        node.start()
+        cluster.wait_for_leader()
+        with node.client(60) as client, contextlib.suppress(OSError):
+            client.call("SET", "small", "kept")
+            for number in range(10):
+                client.pipeline([("SET", f"large{number}", b"v" * 60_000_000)])
+        wait_until(node.has_ended, 20, "the node ends")
+        assert node.process.returncode == OUT_OF_MEMORY, node.process.returncode
+        assert "out of memory" in node.last_line() and "ulimit -v" in node.last_line()
+        assert b"--cache-mb 38, --client-memory-mb 256; below the minimum" in node.output()
+
+        node.prefix = []
+        node.start()
+        cluster.wait_for_leader()
+        with node.client(60) as client:
+            assert client.call("GET", "small") == b"kept"
+    print("ok")
+
+
+if __name__ == "__main__":
+    sys.exit(main())
