@@ -20,7 +20,10 @@ base::Status check(const Batch& batch) {
   return {};
 }
 
-std::string image_path(const State& state) { return state.options.folder + "/" + kImageName; }
+bool is_closed(State& state) {
+  const std::scoped_lock lock(state.mutex);
+  return state.closed;
+}
 
 bool inside(const port::FamilyRange& range, port::Family family, base::ByteView key) {
   return range.family == family && key >= range.lower && (range.upper.empty() || key < range.upper);
@@ -43,10 +46,17 @@ void add_range(const State& state, const port::FamilyRange& range, Sequence at,
   }
 }
 
-void add_everything(const State& state, TableBuilder& table) {
+std::vector<port::FamilyRange> all_families() {
+  std::vector<port::FamilyRange> ranges;
   for (std::size_t family = 0; family < port::kFamilyCount; ++family) {
-    add_range(state, {.family = static_cast<port::Family>(family), .lower = {}, .upper = {}},
-              state.map.sequence(), table);
+    ranges.push_back({.family = static_cast<port::Family>(family), .lower = {}, .upper = {}});
+  }
+  return ranges;
+}
+
+void add_everything(const State& state, TableBuilder& table) {
+  for (const port::FamilyRange& range : all_families()) {
+    add_range(state, range, state.map.sequence(), table);
   }
 }
 
@@ -56,7 +66,9 @@ base::Status write_image(State& state, TableBuilder& image, Sequence sequence,
   OSTRAKA_ASSIGN(const std::uint64_t size,
                  image.write(state.files, state.options.folder, kImageName,
                              !planted(base::PlantedBug::engine_rename_before_sync)));
+  OSTRAKA_ASSIGN(auto file, state.files.open(image_path(state), port::OpenMode::read_only));
   const std::scoped_lock lock(state.mutex);
+  state.image = std::move(file);
   state.durable = sequence;
   state.image_bytes = size;
   state.unflushed_bytes -= bytes;
@@ -65,13 +77,14 @@ base::Status write_image(State& state, TableBuilder& image, Sequence sequence,
 
 // The point of the flush is the moment at which the job runs, not that of the call: an image that
 // were older than an ingest which finished in between would undo the ingest.
-base::Status flush_now(State& state) {
+base::Status flush_now(State& state, std::uint64_t epoch) {
   const std::scoped_lock image_lock(state.image_mutex);
   TableBuilder image(FileKind::image);
   Sequence sequence = 0;
   std::uint64_t bytes = 0;
   {
     const std::scoped_lock lock(state.mutex);
+    OSTRAKA_TRY(state.check_write(epoch));
     sequence = state.map.sequence();
     if (sequence == state.durable) {
       return {};
@@ -83,32 +96,10 @@ base::Status flush_now(State& state) {
   return write_image(state, image, sequence, bytes);
 }
 
-base::Status load_image(State& state) {
-  OSTRAKA_ASSIGN(const bool present, state.files.exists(image_path(state)));
-  if (!present) {
-    return {};
-  }
-  OSTRAKA_ASSIGN(auto reader, TableReader::open(state.files, image_path(state), FileKind::image));
-  state.image_bytes = reader.bytes();
-  while (true) {
-    port::Family family{};
-    base::ByteView key;
-    base::ByteView value;
-    OSTRAKA_ASSIGN(const bool more, reader.next(family, key, value));
-    if (!more) {
-      state.durable = state.map.sequence();
-      return {};
-    }
-    state.map.load(family, key, value);
-  }
-}
-
 base::Status write_now(State& state, const Batch& batch) {
   OSTRAKA_TRY(check(batch));
   const std::scoped_lock lock(state.mutex);
-  if (batch.epoch() != state.epoch) {
-    return base::fail(base::ErrorCode::io_error, "engine: everything was replaced");
-  }
+  OSTRAKA_TRY(state.check_write(batch.epoch()));
   state.map.apply(batch);
   state.unflushed_bytes += batch.bytes();
   return {};
@@ -169,31 +160,32 @@ void build_changed_image(const State& state, const Batch& change, TableBuilder& 
   }
 }
 
-enum class Scope : std::uint8_t { ranges, everything };
-
-// What lies in the scope gives way to the tables, which lie inside `ranges`, and to `extra`.
-base::Status replace(State& state, Scope scope, const std::vector<port::FamilyRange>& ranges,
-                     const std::vector<port::TableFile>& tables, const Batch& extra) {
-  Batch change;
-  if (scope == Scope::everything) {
-    for (std::size_t family = 0; family < port::kFamilyCount; ++family) {
-      change.remove_range(static_cast<port::Family>(family), {}, {});
-    }
-  } else {
-    for (const port::FamilyRange& range : ranges) {
-      change.remove_range(range.family, range.lower, range.upper);
-    }
+// The ranges are emptied and then filled from the tables, which lie inside `bounds`.
+base::Status read_change(State& state, const std::vector<port::FamilyRange>& emptied,
+                         const std::vector<port::FamilyRange>& bounds,
+                         const std::vector<port::TableFile>& tables, Batch& change) {
+  for (const port::FamilyRange& range : emptied) {
+    change.remove_range(range.family, range.lower, range.upper);
   }
   for (const port::TableFile& table : tables) {
-    OSTRAKA_TRY(read_table(state, ranges, table, change));
+    OSTRAKA_TRY(read_table(state, bounds, table, change));
   }
-  append(change, extra);
+  return {};
+}
 
+enum class Scope : std::uint8_t { ranges, everything };
+
+// Makes the change durable and visible, then removes the tables that it was read from.
+base::Status commit_change(State& state, Scope scope, const Batch& change,
+                           const std::vector<port::TableFile>& tables) {
   const std::scoped_lock image_lock(state.image_mutex);
   TableBuilder image(FileKind::image);
   std::uint64_t bytes = 0;
   {
     const std::scoped_lock lock(state.mutex);
+    if (scope == Scope::ranges) {
+      OSTRAKA_TRY(state.check_write(change.epoch()));
+    }
     bytes = state.unflushed_bytes;
     build_changed_image(state, change, image);
   }
@@ -204,7 +196,10 @@ base::Status replace(State& state, Scope scope, const std::vector<port::FamilyRa
     const std::scoped_lock lock(state.mutex);
     state.map.apply(change);
     // At the same moment: a batch that was made for what is gone would leave a state with holes.
-    state.epoch += scope == Scope::everything ? 1 : 0;
+    if (scope == Scope::everything) {
+      ++state.epoch;
+      state.health = state.health == Health::failing ? Health::good : state.health;
+    }
   }
   for (const port::TableFile& table : tables) {
     // The ingest is done; a file that stays behind is swept with its folder.
@@ -213,10 +208,17 @@ base::Status replace(State& state, Scope scope, const std::vector<port::FamilyRa
   return {};
 }
 
+base::Status replace_everything(State& state, const std::vector<port::FamilyRange>& ranges,
+                                const std::vector<port::TableFile>& tables) {
+  Batch change;
+  OSTRAKA_TRY(read_change(state, all_families(), ranges, tables, change));
+  return commit_change(state, Scope::everything, change, tables);
+}
+
 }  // namespace
 
 MemoryEngine::MemoryEngine(std::shared_ptr<State> state, port::Executor& executor)
-    : state_(std::move(state)), executor_(executor) {}
+    : state_(std::move(state)), executor_(executor), recovery_(state_, executor) {}
 
 MemoryEngine::~MemoryEngine() {
   const std::scoped_lock lock(state_->mutex);
@@ -242,8 +244,9 @@ std::unique_ptr<port::EngineWrite> MemoryEngine::begin_write(port::WriteBatch& b
 base::Result<bool> MemoryEngine::get(port::Family family, base::ByteView key, std::string& value,
                                      const port::EngineSnapshot* snapshot) {
   const std::scoped_lock lock(state_->mutex);
-  const Sequence at = snapshot == nullptr ? state_->map.sequence()
-                                          : static_cast<const Snapshot*>(snapshot)->sequence();
+  const auto* view = static_cast<const Snapshot*>(snapshot);
+  OSTRAKA_TRY(state_->check_read(view == nullptr ? state_->readable_epoch() : view->epoch()));
+  const Sequence at = view == nullptr ? state_->map.sequence() : view->sequence();
   const ValuePtr found = state_->map.find(family, key, at);
   if (found == nullptr) {
     return false;
@@ -262,30 +265,41 @@ std::unique_ptr<port::EngineSnapshot> MemoryEngine::snapshot() {
 }
 
 void MemoryEngine::flush(OnFlushed on_flushed) {
+  std::uint64_t began = kNoEpoch;
+  {
+    const std::scoped_lock lock(state_->mutex);
+    began = state_->readable_epoch();
+  }
   auto outcome = std::make_shared<base::Status>();
   executor_.run_blocking(
-      state_->options.lane, [state = state_, outcome] { *outcome = flush_now(*state); },
-      [state = state_, outcome, done = std::move(on_flushed)]() mutable {
-        const bool closed = [&] {
-          const std::scoped_lock lock(state->mutex);
-          return state->closed;
-        }();
-        if (!closed) {
-          done(std::move(*outcome));
+      state_->options.lane,
+      [state = state_, outcome, began] { *outcome = flush_now(*state, began); },
+      [this, state = state_, outcome, began, done = std::move(on_flushed)]() mutable {
+        if (is_closed(*state)) {
+          return;
         }
+        if (!outcome->has_value() && began == epoch()) {
+          recovery_.begin(outcome->error());
+        }
+        done(std::move(*outcome));
       });
 }
 
 base::Result<std::vector<port::TableFile>> MemoryEngine::export_ranges(
     const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
     const std::string& folder) {
+  const auto& view = static_cast<const Snapshot&>(snapshot);
+  if (view.epoch() != epoch()) {
+    return ended();
+  }
   OSTRAKA_TRY(state_->files.make_directory(folder));
   std::vector<port::TableFile> tables;
   for (const port::FamilyRange& range : ranges) {
     TableBuilder table(FileKind::table);
     {
       const std::scoped_lock lock(state_->mutex);
-      add_range(*state_, range, static_cast<const Snapshot&>(snapshot).sequence(), table);
+      OSTRAKA_TRY(state_->check_read(view.epoch()));
+      add_range(*state_, range, view.sequence(), table);
     }
     if (table.count() == 0) {
       continue;
@@ -300,8 +314,18 @@ base::Result<std::vector<port::TableFile>> MemoryEngine::export_ranges(
 base::Status MemoryEngine::ingest_replacing(const std::vector<port::FamilyRange>& ranges,
                                             const std::vector<port::TableFile>& tables,
                                             port::WriteBatch& extra) {
-  OSTRAKA_TRY(check(static_cast<const Batch&>(extra)));
-  return replace(*state_, Scope::ranges, ranges, tables, static_cast<const Batch&>(extra));
+  const auto& batch = static_cast<const Batch&>(extra);
+  OSTRAKA_TRY(check(batch));
+  Batch change(batch.epoch());
+  OSTRAKA_TRY(read_change(*state_, ranges, ranges, tables, change));
+  append(change, batch);
+  const base::Status status = commit_change(*state_, Scope::ranges, change, tables);
+  // RocksDB flushes before an ingest. With nothing to flush, a full disk fails only the ingest.
+  if (!status.has_value() && batch.epoch() == epoch() &&
+      (status.error().code != base::ErrorCode::disk_full || stats().memory_bytes > 0)) {
+    recovery_.begin(status.error());
+  }
+  return status;
 }
 
 void MemoryEngine::replace_all(std::vector<port::FamilyRange> ranges,
@@ -310,14 +334,10 @@ void MemoryEngine::replace_all(std::vector<port::FamilyRange> ranges,
   executor_.run_blocking(
       state_->options.lane,
       [state = state_, ranges = std::move(ranges), tables = std::move(tables), outcome] {
-        *outcome = replace(*state, Scope::everything, ranges, tables, Batch());
+        *outcome = replace_everything(*state, ranges, tables);
       },
       [state = state_, outcome, done = std::move(on_done)]() mutable {
-        const bool closed = [&] {
-          const std::scoped_lock lock(state->mutex);
-          return state->closed;
-        }();
-        if (!closed) {
+        if (!is_closed(*state)) {
           done(std::move(*outcome));
         }
       });
@@ -329,10 +349,7 @@ base::Result<port::Verified> MemoryEngine::verify(const port::EnginePosition& /*
   return port::Verified{};
 }
 
-std::uint64_t MemoryEngine::epoch() const {
-  const std::scoped_lock lock(state_->mutex);
-  return state_->epoch;
-}
+std::uint64_t MemoryEngine::epoch() const { return state_->epoch; }
 
 std::uint64_t MemoryEngine::approximate_bytes(const port::FamilyRange& range) {
   std::uint64_t bytes = 0;
@@ -348,7 +365,8 @@ port::EngineStats MemoryEngine::stats() {
   return {.memory_bytes = state_->unflushed_bytes,
           .disk_bytes = state_->image_bytes,
           .estimated_keys = state_->map.keys(),
-          .write_stalled = state_->unflushed_bytes >= state_->options.stall_bytes,
+          .write_stalled = state_->health != Health::good ||
+                           state_->unflushed_bytes >= state_->options.stall_bytes,
           .epoch = state_->epoch};
 }
 

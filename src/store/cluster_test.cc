@@ -490,6 +490,7 @@ TEST_F(StoreFullDisk, FullFollowersAreKnownToALeaderWithSpace) {
   ASSERT_TRUE(cluster_.run_until([&] { return refuses_writes(); }));
   EXPECT_EQ(cluster_.get(leader, "a3", ReadKind::linearizable), std::string(10, 'v'));
   set_full(follower_of(cluster_), false);
+  ASSERT_TRUE(cluster_.run_until([&] { return !refuses_writes(); }));  // its engine has reopened
   put_many(cluster_, "b", 5);
 }
 

@@ -287,6 +287,9 @@ bool Cluster::converged(model::ShardId shard) {
     if (here == nullptr) {
       continue;
     }
+    if (!here->state_machine().write_out().has_value()) {
+      return false;  // the engine is still recovering from a failed flush
+    }
     const std::pair mine(here->applied(), here->state_machine().state_hash());
     if (common.has_value() && *common != mine) {
       return false;

@@ -35,17 +35,15 @@ TEST_P(EngineFaults, AFullDiskServesReadsAndEndsByItself) {
     rig->executor().advance(base::Duration::seconds(2));
     EXPECT_EQ(rig->contents(), before);
   }
-  if (GetParam() != EngineKind::memory) {
-    const auto batch = rig->engine().new_batch();
-    batch->put(Family::data, "refused", "3");
-    EXPECT_EQ(rig->engine().write(*batch).error().code, base::ErrorCode::disk_full);
-    EXPECT_TRUE(rig->engine().stats().write_stalled);
-  }
+  const auto batch = rig->engine().new_batch();
+  batch->put(Family::data, "refused", "3");
+  EXPECT_EQ(rig->engine().write(*batch).error().code, base::ErrorCode::disk_full);
+  EXPECT_TRUE(rig->engine().stats().write_stalled);
   rig->disk()->set_write_fault(DiskError::none);
   rig->executor().advance(base::Duration::seconds(2));
   EXPECT_FALSE(rig->engine().stats().write_stalled);
-  // What was not flushed is kept, or its loss is told.
-  EXPECT_EQ(rig->contents(), rig->engine().stats().epoch == 1 ? before : checkpoint);
+  EXPECT_EQ(rig->engine().stats().epoch, 2U);
+  EXPECT_EQ(rig->contents(), checkpoint);
   put(*rig, "after", "3");
   ASSERT_TRUE(rig->flush().has_value());
   const Model after = rig->contents();
@@ -74,8 +72,8 @@ INSTANTIATE_TEST_SUITE_P(All, EngineFaults,
                          testing::Values(EngineKind::memory, EngineKind::rocksdb_quiet),
                          [](const auto& tested) { return name_of(tested.param); });
 
-TEST(RocksReopen, HandlesOfTheEarlierEpochAnswerIoError) {
-  const auto rig = make_rig(EngineKind::rocksdb_quiet);
+TEST_P(EngineFaults, HandlesOfTheEarlierEpochAnswerIoError) {
+  const auto rig = make_rig(GetParam());
   ASSERT_TRUE(rig->open().has_value());
   put(*rig, "a", "flushed");
   ASSERT_TRUE(rig->flush().has_value());
@@ -126,8 +124,8 @@ TEST(RocksReopen, HandlesOfTheEarlierEpochAnswerIoError) {
 }
 
 // The disk takes the probe and fails again when the database is opened.
-TEST(RocksReopen, WhileItIsClosedEverythingIsRefused) {
-  const auto rig = make_rig(EngineKind::rocksdb_quiet);
+TEST_P(EngineFaults, WhileItIsClosedEverythingIsRefused) {
+  const auto rig = make_rig(GetParam());
   ASSERT_TRUE(rig->open().has_value());
   put(*rig, "a", "1");
   rig->disk()->set_write_fault(DiskError::io);

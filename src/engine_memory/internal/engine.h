@@ -1,45 +1,29 @@
-// The memory engine: the shared state and the class behind open().
+// The memory engine: snapshots, iterators and the class behind open().
 #pragma once
 
 #include "engine_memory/engine_memory.h"
+#include "engine_memory/internal/recovery.h"
+#include "engine_memory/internal/state.h"
 #include "engine_memory/internal/versioned_map.h"
 
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
 namespace ostraka::engine_memory {
-
-// Shared by the engine, its jobs, snapshots and iterators: a job that still runs when the engine is
-// destroyed finds what it needs.
-struct State {
-  State(port::FileSystem& files_in, Options options_in)
-      : files(files_in), options(std::move(options_in)) {}
-
-  port::FileSystem& files;
-  const Options options;
-  // Order of locking: image_mutex, then mutex.
-  std::mutex image_mutex;  // one image is written at a time
-  std::mutex mutex;        // everything below
-  VersionedMap map;
-  std::uint64_t unflushed_bytes = 0;
-  std::uint64_t image_bytes = 0;
-  Sequence durable = 0;     // the image on disk is the state at this sequence number
-  std::uint64_t epoch = 1;  // rises when everything is replaced
-  bool closed = false;      // the engine is gone: no more callbacks
-};
 
 class Snapshot final : public port::EngineSnapshot {
  public:
   explicit Snapshot(std::shared_ptr<State> state);
   ~Snapshot() override;
   [[nodiscard]] Sequence sequence() const { return sequence_; }
+  [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
 
  private:
   std::shared_ptr<State> state_;
   Sequence sequence_;
+  std::uint64_t epoch_ = kNoEpoch;
 };
 
 class Iterator final : public port::EngineIterator {
@@ -52,12 +36,14 @@ class Iterator final : public port::EngineIterator {
   void seek_last() override;
   void next() override;
   void prev() override;
-  [[nodiscard]] bool valid() const override { return value_ != nullptr; }
+  [[nodiscard]] bool valid() const override { return value_ != nullptr && epoch_ == state_->epoch; }
   [[nodiscard]] base::ByteView key() const override;
   [[nodiscard]] base::ByteView value() const override;
-  [[nodiscard]] base::Status status() const override { return {}; }
+  [[nodiscard]] base::Status status() const override;
 
  private:
+  // Requires the mutex. False when the read fails, which ends the iteration.
+  [[nodiscard]] bool begin_read();
   // Requires the mutex. Settles on the first visible key at or behind (before) `at`, inside the
   // range, or becomes invalid.
   void settle_forward(VersionedMap::Map::const_iterator at);
@@ -66,6 +52,8 @@ class Iterator final : public port::EngineIterator {
   std::shared_ptr<State> state_;
   port::FamilyRange range_;
   Sequence sequence_;  // what it sees; retained, so that the nodes it stands on stay
+  std::uint64_t epoch_ = kNoEpoch;
+  base::Status status_;
   VersionedMap::Map::const_iterator at_;
   ValuePtr value_;  // null = not on a key
 };
@@ -96,15 +84,12 @@ class MemoryEngine final : public port::Engine {
                                                     std::uint64_t bytes_max) override;
   [[nodiscard]] port::EngineStats stats() override;
   [[nodiscard]] std::uint64_t approximate_bytes(const port::FamilyRange& range) override;
-  // Rises by replace_all() only.
   [[nodiscard]] std::uint64_t epoch() const override;
 
  private:
   std::shared_ptr<State> state_;
   port::Executor& executor_;
+  Recovery recovery_;
 };
-
-// The name of the image inside Options::folder.
-inline constexpr const char* kImageName = "image";
 
 }  // namespace ostraka::engine_memory

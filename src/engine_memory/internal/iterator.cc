@@ -9,6 +9,7 @@ namespace ostraka::engine_memory {
 Snapshot::Snapshot(std::shared_ptr<State> state) : state_(std::move(state)), sequence_(0) {
   const std::scoped_lock lock(state_->mutex);
   sequence_ = state_->map.retain();
+  epoch_ = state_->readable_epoch();
 }
 
 Snapshot::~Snapshot() {
@@ -24,6 +25,8 @@ Iterator::Iterator(std::shared_ptr<State> state, port::FamilyRange range,
   sequence_ = snapshot == nullptr
                   ? state_->map.retain()
                   : state_->map.retain_at(static_cast<const Snapshot*>(snapshot)->sequence());
+  epoch_ = snapshot == nullptr ? state_->readable_epoch()
+                               : static_cast<const Snapshot*>(snapshot)->epoch();
 }
 
 Iterator::~Iterator() {
@@ -31,8 +34,18 @@ Iterator::~Iterator() {
   state_->map.release(sequence_);
 }
 
-void Iterator::settle_forward(VersionedMap::Map::const_iterator at) {
+base::Status Iterator::status() const { return epoch_ == state_->epoch ? status_ : ended(); }
+
+bool Iterator::begin_read() {
   value_.reset();
+  status_ = state_->check_read(epoch_);
+  return status_.has_value();
+}
+
+void Iterator::settle_forward(VersionedMap::Map::const_iterator at) {
+  if (!begin_read()) {
+    return;
+  }
   const auto& map = state_->map.map(range_.family);
   for (; at != map.end() && (range_.upper.empty() || at->first < range_.upper); ++at) {
     if (const ValuePtr* value = VersionedMap::visible(at->second, sequence_); value != nullptr) {
@@ -44,7 +57,9 @@ void Iterator::settle_forward(VersionedMap::Map::const_iterator at) {
 }
 
 void Iterator::settle_backward(VersionedMap::Map::const_iterator end) {
-  value_.reset();
+  if (!begin_read()) {
+    return;
+  }
   const auto& map = state_->map.map(range_.family);
   for (auto at = end; at != map.begin();) {
     --at;
@@ -74,13 +89,13 @@ void Iterator::seek_last() {
 }
 
 void Iterator::next() {
-  OSTRAKA_ASSERT(valid(), "moved an iterator that stands on nothing");
+  OSTRAKA_ASSERT(value_ != nullptr, "moved an iterator that stands on nothing");
   const std::scoped_lock lock(state_->mutex);
   settle_forward(std::next(at_));
 }
 
 void Iterator::prev() {
-  OSTRAKA_ASSERT(valid(), "moved an iterator that stands on nothing");
+  OSTRAKA_ASSERT(value_ != nullptr, "moved an iterator that stands on nothing");
   const std::scoped_lock lock(state_->mutex);
   settle_backward(at_);
 }
