@@ -5,6 +5,7 @@ ostraka_module(
           internal/background.cc
           internal/batch.cc
           internal/blob_garbage.cc
+          internal/checked_iterator.cc
           internal/crc32c.cc
           internal/damage.cc
           internal/database.cc
@@ -13,16 +14,19 @@ ostraka_module(
           internal/info_log.cc
           internal/iterator.cc
           internal/pace.cc
+          internal/read_errors.cc
           internal/recovery.cc
           internal/removed_ranges.cc
     internal/replace.cc
           internal/run_merge.cc
           internal/run_table.cc
           internal/status.cc
+          internal/table_boundaries.cc
           internal/tables.cc
           internal/verify.cc
   HEADERS engine_rocksdb.h
   INTERNAL_HEADERS internal/batch.h
+                   internal/checked_iterator.h
                    internal/crc32c.h
                    internal/damage.h
                    internal/database.h
@@ -33,11 +37,13 @@ ostraka_module(
                    internal/info_log.h
                    internal/iterator.h
                    internal/pace.h
+                   internal/read_errors.h
                    internal/removed_ranges.h
     internal/replace.h
                    internal/run_merge.h
                    internal/run_table.h
                    internal/status.h
+                   internal/table_boundaries.h
                    internal/tables.h
                    internal/verify.h
   DEPS base model port engine_write
@@ -46,3 +52,7 @@ ostraka_module(
 # Static, so that its checksum of large values can be ours (internal/crc32c.h).
 target_link_options(ostraka_engine_rocksdb INTERFACE
                     "LINKER:--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm")
+# And so that no corruption that it meets goes unnoticed (internal/read_errors.h).
+target_link_options(
+  ostraka_engine_rocksdb INTERFACE
+  "LINKER:--wrap=_ZN7rocksdb6StatusC1ENS0_4CodeENS0_7SubCodeERKNS_5SliceES5_NS0_8SeverityE")

@@ -122,7 +122,7 @@ base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std
       return ended();
     }
     rocksdb::ReadOptions then;
-    then.snapshot = native->native();
+    then.snapshot = native->native().get();
     status = database_->db().Get(then, database_->handle(family), slice(key), &value);
   }
   if (status.IsNotFound()) {

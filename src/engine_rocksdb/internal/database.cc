@@ -66,6 +66,7 @@ void Listener::OnFlushBegin(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& /*
 }
 
 void Listener::OnFlushCompleted(rocksdb::DB* /*db*/, const rocksdb::FlushJobInfo& info) {
+  ++tables_version_;
   const std::scoped_lock lock(mutex_);
   flushed_upto_ = std::max(flushed_upto_, info.largest_seqno);
   flushed_.notify_all();
@@ -84,6 +85,12 @@ void Listener::OnCompactionBegin(rocksdb::DB* /*db*/, const rocksdb::CompactionJ
 void Listener::OnCompactionCompleted(rocksdb::DB* /*db*/,
                                      const rocksdb::CompactionJobInfo& /*info*/) {
   set_merging_thread(nullptr);
+  ++tables_version_;
+}
+
+void Listener::OnExternalFileIngested(rocksdb::DB* /*db*/,
+                                      const rocksdb::ExternalFileIngestionInfo& /*info*/) {
+  ++tables_version_;
 }
 
 void Listener::OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason /*reason*/,

@@ -10,6 +10,7 @@
 #include "engine_rocksdb/internal/damage.h"
 #include "engine_rocksdb/internal/pace.h"
 #include "engine_rocksdb/internal/removed_ranges.h"
+#include "engine_rocksdb/internal/table_boundaries.h"
 #include "port/engine.h"
 
 #include <rocksdb/db.h>
@@ -58,6 +59,8 @@ class Listener final : public rocksdb::EventListener {
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& info) override;
   void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
   void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
+  void OnExternalFileIngested(rocksdb::DB* db,
+                              const rocksdb::ExternalFileIngestionInfo& info) override;
   // Recovery is this module's own decision.
   void OnErrorRecoveryBegin(rocksdb::BackgroundErrorReason reason, rocksdb::Status error,
                             bool* auto_recovery) override;
@@ -66,6 +69,8 @@ class Listener final : public rocksdb::EventListener {
   [[nodiscard]] std::optional<base::Error> error();
   // Bytes in memory, for which merges leave room.
   void set_unflushed(std::uint64_t bytes) { unflushed_.store(bytes); }
+  // Rises with each flush, compaction and ingest.
+  [[nodiscard]] std::uint64_t tables_version() const { return tables_version_.load(); }
   // Whether a merge found no room since this was asked last.
   [[nodiscard]] bool take_lack_of_room() { return lacks_room_.exchange(false); }
   // Whether every write up to that one is in tables: a flush covers all families at one point.
@@ -77,6 +82,7 @@ class Listener final : public rocksdb::EventListener {
   std::shared_ptr<Damage> damage_;
   std::atomic<bool> lacks_room_ = false;
   std::atomic<std::uint64_t> unflushed_ = 0;
+  std::atomic<std::uint64_t> tables_version_ = 0;
   std::mutex mutex_;  // everything below
   std::optional<base::Error> error_;
   std::condition_variable flushed_;
@@ -117,6 +123,10 @@ class Database {
   [[nodiscard]] Listener& listener() { return *listener_; }
   [[nodiscard]] Damage& damage() { return *damage_; }
   [[nodiscard]] Pace& pace() { return *pace_; }
+
+  [[nodiscard]] TableBoundaries::Keys table_boundaries(port::Family family) {
+    return boundaries_.of(*db_, handle(family), listener_->tables_version());
+  }
 
   // An error of reading, which may be damage.
   [[nodiscard]] base::Status noted(const rocksdb::Status& status) const;
@@ -177,6 +187,7 @@ class Database {
   std::atomic<int> ingested_files_ = 0;  // of a family at level 0, about
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
+  TableBoundaries boundaries_;
   std::list<Iterator*> iterators_;
   std::mutex snapshots_mutex_;
   std::list<const rocksdb::Snapshot*> snapshots_;

@@ -1,5 +1,7 @@
 #include "engine_rocksdb/internal/environment.h"
 
+#include "engine_rocksdb/internal/read_errors.h"
+
 #include <rocksdb/file_system.h>
 #include <sys/statvfs.h>
 
@@ -40,7 +42,9 @@ class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
                          rocksdb::Slice* result, char* scratch,
                          rocksdb::IODebugContext* debug) const override {
     last_read = name_;
-    return target()->Read(offset, size, options, result, scratch, debug);
+    rocksdb::IOStatus status = target()->Read(offset, size, options, result, scratch, debug);
+    note_read_error(status);
+    return status;
   }
 
  private:
@@ -95,7 +99,7 @@ class MergeOutput final : public rocksdb::FSWritableFileOwnerWrapper {
 
 class Files final : public rocksdb::FileSystemWrapper {
  public:
-  Files() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
+  explicit Files(const std::shared_ptr<rocksdb::FileSystem>& files) : FileSystemWrapper(files) {}
   [[nodiscard]] const char* Name() const override { return "OstrakaFiles"; }
 
   rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
@@ -116,10 +120,34 @@ class Files final : public rocksdb::FileSystemWrapper {
     if (status.ok()) {
       *file = std::make_unique<NamedFile>(std::move(*file), path);
     }
+    note_read_error(status);
     return status;
   }
 
+  // Before 9.5 a failure to write a new manifest makes RocksDB treat the old one as obsolete. Its
+  // deletion would leave a database that cannot be opened.
+  rocksdb::IOStatus DeleteFile(const std::string& path, const rocksdb::IOOptions& options,
+                               rocksdb::IODebugContext* debug) override {
+    return may_be_current_manifest(path)
+               ? rocksdb::IOStatus::IOError("the manifest is in use", path)
+               : target()->DeleteFile(path, options, debug);
+  }
+
  private:
+  [[nodiscard]] bool may_be_current_manifest(const std::string& path) const {
+    const std::size_t name_at = path.rfind('/') + 1;
+    const std::string name = path.substr(name_at);
+    if (!name.starts_with("MANIFEST-")) {
+      return false;
+    }
+    const std::string pointer = path.substr(0, name_at) + "CURRENT";
+    if (target()->FileExists(pointer, {}, nullptr).IsNotFound()) {
+      return false;
+    }
+    std::string current;
+    return !rocksdb::ReadFileToString(target(), pointer, &current).ok() || current == name + "\n";
+  }
+
   rocksdb::IOStatus open_for_writing(const std::string& path, const rocksdb::FileOptions& options,
                                      std::unique_ptr<rocksdb::FSWritableFile>* file,
                                      rocksdb::IODebugContext* debug) {
@@ -151,10 +179,14 @@ void set_merging_thread(const std::atomic<std::uint64_t>* left_to_others) {
 
 std::string last_file_read() { return last_read.data(); }
 
+std::unique_ptr<rocksdb::Env> make_environment(const std::shared_ptr<rocksdb::FileSystem>& files) {
+  return rocksdb::NewCompositeEnv(std::make_shared<Files>(files));
+}
+
 rocksdb::Env& environment() {
   // RocksDB's threads may still look at it when the process ends.
   static rocksdb::Env* const kEnvironment =
-      rocksdb::NewCompositeEnv(std::make_shared<Files>()).release();
+      make_environment(rocksdb::FileSystem::Default()).release();
   return *kEnvironment;
 }
 

@@ -8,19 +8,24 @@
 // merge wrote is gone when it fails.
 //
 // And each thread knows which file it read last: of a damaged large value RocksDB does not say
-// where it lies.
+// where it lies. Read errors are reported to read_errors.h, and the manifest that CURRENT names
+// cannot be deleted.
 #pragma once
 
 #include <rocksdb/env.h>
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 
 namespace ostraka::engine_rocksdb {
 
 // One for the process; never destroyed.
 [[nodiscard]] rocksdb::Env& environment();
+// The same on top of another file system.
+[[nodiscard]] std::unique_ptr<rocksdb::Env> make_environment(
+    const std::shared_ptr<rocksdb::FileSystem>& files);
 
 // Of the file system with that path. A path that is none has room for everything.
 struct Room {

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "engine_rocksdb/internal/batch.h"
+#include "engine_rocksdb/internal/checked_iterator.h"
 
 #include <algorithm>
 #include <utility>
@@ -21,8 +22,9 @@ std::unexpected<base::Error> ended() {
 base::Status EndedIterator::status() const { return ended(); }
 
 Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& range,
-                   const rocksdb::Snapshot* snapshot)
+                   std::shared_ptr<const rocksdb::Snapshot> snapshot)
     : database_(std::move(database)),
+      snapshot_(std::move(snapshot)),
       lower_(range.lower),
       upper_(range.upper),
       lower_slice_(lower_),
@@ -31,13 +33,13 @@ Iterator::Iterator(std::shared_ptr<Database> database, const port::FamilyRange& 
       empty_range_(!upper_.empty() && lower_ >= upper_),
       shows_gaps_(range.shows_gaps) {
   rocksdb::ReadOptions options;
-  options.snapshot = snapshot;
+  options.snapshot = snapshot_.get();
   options.max_skippable_internal_keys = shows_gaps_ ? kRemovedPerStep : 0;
   if (!empty_range_) {
     options.iterate_lower_bound = &lower_slice_;
     options.iterate_upper_bound = upper_.empty() ? nullptr : &upper_slice_;
   }
-  native_.reset(database_->db().NewIterator(options, database_->handle(range.family)));
+  native_ = checked_iterator(*database_, range.family, options);
   database_->add(*this);
 }
 

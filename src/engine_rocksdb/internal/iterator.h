@@ -16,14 +16,16 @@ namespace ostraka::engine_rocksdb {
 class Snapshot final : public port::EngineSnapshot {
  public:
   explicit Snapshot(std::shared_ptr<Database> database)
-      : database_(std::move(database)), native_(database_->take_snapshot()) {}
-  ~Snapshot() override { database_->release(native_); }
+      : database_(std::move(database)),
+        native_(database_->take_snapshot(),
+                [owner = database_](const rocksdb::Snapshot* taken) { owner->release(taken); }) {}
   [[nodiscard]] const std::shared_ptr<Database>& database() const { return database_; }
-  [[nodiscard]] const rocksdb::Snapshot* native() const { return native_; }
+  // Shared with iterators, which may outlive this object.
+  [[nodiscard]] const std::shared_ptr<const rocksdb::Snapshot>& native() const { return native_; }
 
  private:
   std::shared_ptr<Database> database_;
-  const rocksdb::Snapshot* native_;
+  std::shared_ptr<const rocksdb::Snapshot> native_;
 };
 
 // What a snapshot() gives while there is no database: everything read through it is io_error.
@@ -33,7 +35,7 @@ class NoSnapshot final : public port::EngineSnapshot {};
 class Iterator final : public port::EngineIterator {
  public:
   Iterator(std::shared_ptr<Database> database, const port::FamilyRange& range,
-           const rocksdb::Snapshot* snapshot);
+           std::shared_ptr<const rocksdb::Snapshot> snapshot);
   ~Iterator() override;
   void seek(base::ByteView key) override;
   void seek_first() override;
@@ -56,6 +58,7 @@ class Iterator final : public port::EngineIterator {
   [[nodiscard]] std::optional<std::string> given_up_at() const;
 
   std::shared_ptr<Database> database_;
+  const std::shared_ptr<const rocksdb::Snapshot> snapshot_;  // null: the latest state
   const std::string lower_;
   const std::string upper_;
   const rocksdb::Slice lower_slice_;  // RocksDB keeps pointers to these two

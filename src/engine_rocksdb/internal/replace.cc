@@ -6,6 +6,7 @@
 
 #include <rocksdb/env.h>
 
+#include <algorithm>
 #include <memory>
 #include <tuple>
 
@@ -22,6 +23,8 @@ base::Status remove_folder(const Location& location, const std::string& folder) 
   if (!location.env->GetChildren(path, &names).ok()) {
     return {};
   }
+  // CURRENT goes first, because it protects the manifest that it names (environment.cc).
+  std::ranges::partition(names, [](const std::string& name) { return name == "CURRENT"; });
   for (const std::string& name : names) {
     if (name != "." && name != "..") {
       OSTRAKA_TRY(to_status(location.env->DeleteFile(path + "/" + name)));

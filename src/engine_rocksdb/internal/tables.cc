@@ -1,5 +1,6 @@
 #include "engine_rocksdb/internal/tables.h"
 
+#include "engine_rocksdb/internal/checked_iterator.h"
 #include "engine_rocksdb/internal/iterator.h"
 #include "engine_rocksdb/internal/status.h"
 
@@ -44,8 +45,8 @@ class RangeExport {
     options.fill_cache = false;
     options.iterate_lower_bound = &lower;
     options.iterate_upper_bound = range.upper.empty() ? nullptr : &upper;
-    const std::unique_ptr<rocksdb::Iterator> it(
-        database_.db().NewIterator(options, database_.handle(range.family)));
+    const std::unique_ptr<rocksdb::Iterator> it =
+        checked_iterator(database_, range.family, options);
     for (it->SeekToFirst(); it->Valid(); it->Next()) {
       if (database_.retired()) {
         return ended();  // closing waits for this

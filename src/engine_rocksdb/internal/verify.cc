@@ -1,6 +1,7 @@
 #include "engine_rocksdb/internal/verify.h"
 
 #include "engine_rocksdb/internal/batch.h"
+#include "engine_rocksdb/internal/checked_iterator.h"
 #include "engine_rocksdb/internal/families.h"
 #include "engine_rocksdb/internal/iterator.h"
 
@@ -17,8 +18,7 @@ base::Result<port::Verified> verify_from(Database& database, const port::EngineP
     if (family < from.family) {
       continue;
     }
-    const std::unique_ptr<rocksdb::Iterator> it(
-        database.db().NewIterator(options, database.handle(family)));
+    const std::unique_ptr<rocksdb::Iterator> it = checked_iterator(database, family, options);
     for (it->Seek(family == from.family ? slice(from.key) : rocksdb::Slice()); it->Valid();
          it->Next()) {
       if (database.retired()) {

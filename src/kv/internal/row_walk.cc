@@ -53,7 +53,8 @@ class LayeredRows final : public RowWalk {
   // Of equal rows that of the layer counts.
   void choose() {
     on_ = nullptr;
-    if (begin_ == end_) {
+    // After a read error, continuing with this layer would skip the remaining rows below.
+    if (begin_ == end_ || (!below_->valid() && !below_->status().has_value())) {
       return;
     }
     const auto& next = forward_ ? *begin_ : *std::prev(end_);
