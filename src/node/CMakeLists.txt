@@ -213,5 +213,6 @@ ostraka_module(
     start_room_test.cc
     survivor_test.cc
     version_raise_test.cc
+    engine_rollback_test.cc
   TEST_DEPS sim_ports engine_memory script
   FUZZ node_input_fuzz.cc)

@@ -8,7 +8,7 @@ ostraka_module(
           internal/leader_work.cc internal/log_cache.cc internal/log_clock.cc internal/outbox.cc internal/peer_clocks.cc
           internal/read_index_frame.cc internal/reads.cc internal/stale_reads.cc
           clock_fence.cc membership_target.cc node_clocks.cc node_leases.cc node_promises.cc replica.cc
-  HEADERS awake_shards.h clock_fence.h listener.h membership_target.h node_clocks.h node_leases.h node_promises.h options.h replica.h
+  HEADERS awake_shards.h clock_fence.h founding.h listener.h membership_target.h node_clocks.h node_leases.h node_promises.h options.h replica.h
   INTERNAL_HEADERS internal/apply_loop.h internal/clock_watch.h internal/common_turn.h internal/replica_impl.h internal/deferred.h internal/driver.h
                    internal/expected_command.h internal/intake.h internal/leader_work.h internal/log_cache.h
                    internal/log_clock.h internal/outbox.h internal/peer_clocks.h internal/open_entry.h internal/protocol_clock.h

@@ -2,7 +2,7 @@ ostraka_module(
   NAME store
   LAYER 3c
   SOURCES internal/acquaintances.cc internal/checkpointer.cc internal/deletions.cc internal/log_rest.cc
-          internal/recovery.cc internal/repair.cc internal/scrubber.cc internal/silence.cc
+          internal/recovery.cc internal/repair.cc internal/rollback.cc internal/scrubber.cc internal/silence.cc
           internal/snapshot_bounds.cc internal/staged_snapshot.cc
           internal/snapshot_frame.cc internal/snapshot_receiver.cc internal/snapshot_sender.cc
           internal/store_impl.cc internal/successions.cc internal/wake_queue.cc salvage.cc store.cc
@@ -12,7 +12,7 @@ ostraka_module(
                    internal/deletions.h internal/log_rest.h internal/peer_link.h internal/recovery.h internal/repair.h
                    internal/scrubber.h internal/shard_walk.h internal/silence.h internal/snapshot_frame.h
                    internal/snapshot_bounds.h internal/snapshot_receiver.h
-                   internal/staged_snapshot.h
+                   internal/rollback.h internal/staged_snapshot.h
                    internal/snapshot_sender.h internal/store_impl.h
                    internal/successions.h internal/wake_queue.h
   DEPS base model port codec protocol/core protocol/engines protocol/quorum replica peer kv

@@ -139,6 +139,21 @@ TEST(ManyShards, AnEngineThatIsReopenedBetweenTheStepsHasNothingOfWhatItGotBefor
   EXPECT_GT(log_begins(), before);
 }
 
+// A deletion relied on that checkpoint, and dropped the log of a shard whose state was back.
+TEST(ManyShards, ACheckpointFailsWhenTheEngineIsReopenedBeforeIt) {
+  ClusterOptions options;
+  options.nodes = 1;
+  Cluster cluster(std::move(options));
+  put_in_each(cluster, 1, "k", 10);
+  Process& process = *cluster.machine(kNode).process;
+  process.store->checkpoint([](const base::Status&) {});
+  std::optional<base::Status> queued;
+  process.store->checkpoint([&queued](const base::Status& status) { queued = status; });
+  process.engine->reopen();
+  ASSERT_TRUE(cluster.run_until([&] { return queued.has_value(); }));
+  EXPECT_FALSE(queued->has_value());
+}
+
 // A clock belongs to a node.
 TEST(ManyShards, AsManyQuestionsAboutClocksAsOfOneShard) {
   const auto questions = [](std::uint32_t shards) {

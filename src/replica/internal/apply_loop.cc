@@ -20,7 +20,7 @@ ApplyLoop::ApplyLoop(const Environment& environment)
       run_later_(environment.executor, [this] { run(); }),
       retry_(environment.executor.make_timer([this] { run(); })),
       give_up_(environment.executor.make_timer([this] {
-        if (suspended_by_.has_value()) {
+        if (suspended_by_.has_value() && !disk_full_) {
           fail(*suspended_by_);
         }
       })) {}
@@ -45,6 +45,12 @@ void ApplyLoop::resume() {
   suspended_by_.reset();
   give_up_->disarm();
   run_later_.post();
+}
+
+void ApplyLoop::set_disk_full(bool full) {
+  if (std::exchange(disk_full_, full) && !full && suspended_by_.has_value()) {
+    give_up_->arm(env_.executor.now() + kReopenPatience);
+  }
 }
 
 void ApplyLoop::run() {

@@ -60,6 +60,8 @@ class ApplyLoop {
   // No apply between pause() and resume(): the state is being replaced.
   void pause();
   void resume();
+  // An engine cannot reopen on a full disk, so its I/O errors are tolerated for as long.
+  void set_disk_full(bool full);
   // Inside StateMachine::apply now.
   [[nodiscard]] bool applying() const { return applying_; }
   [[nodiscard]] bool paused() const { return paused_; }
@@ -80,6 +82,7 @@ class ApplyLoop {
   bool applying_ = false;
   bool reading_ = false;
   bool suspended_ = false;
+  bool disk_full_ = false;
   std::uint64_t read_epoch_ = 0;  // a read from before a pause is of no use
   std::optional<base::Error> error_;
   Deferred run_later_;

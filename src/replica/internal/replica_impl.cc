@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
 #include "model/shard.h"
+#include "replica/founding.h"
 #include "replica/internal/appointed_commands.h"
 #include "replica/membership_target.h"
 #include "replica/node_promises.h"
@@ -288,6 +289,11 @@ bool Replica::Impl::reload_state() {
   flags_.engine_full = false;
   settle_disk_full();
   apply_loop_.resume();
+  // The engine has lost the split that created this shard. Its own log cannot recreate the state.
+  if (loaded->index.is_none() && parts_.shard != model::kHomeShard &&
+      parts_.protocol->status().first_index.prev() > kFoundedAt) {
+    apply_loop_.pause();
+  }
   return true;
 }
 
@@ -516,11 +522,16 @@ void Replica::Impl::finish_reset() {
   flags_.stepping = true;
   step(protocol::SnapshotInstalled{meta});
   flags_.stepping = false;
-  // The engine has taken the snapshot. That it was reopened meanwhile is not told again.
   if (std::exchange(flags_.engine_full, false)) {
     settle_disk_full();
   }
-  apply_loop_.resume();
+  // Nothing waits to be written, so this fails only if the engine was reopened during the reset.
+  // reload_state() has skipped this replica then, or will be called again.
+  if (parts_.state_machine->write_out().has_value()) {
+    apply_loop_.resume();
+  } else {
+    std::ignore = reload_state();
+  }
   drain();
   reads_.on_progress();
   stale_reads_.on_progress();

@@ -67,6 +67,7 @@ void Replica::Impl::on_space(bool full) {
 
 void Replica::Impl::set_space(Space space) {
   space_ = space;
+  apply_loop_.set_disk_full(space != Space::enough);
   settle_disk_full();
 }
 

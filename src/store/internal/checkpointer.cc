@@ -80,8 +80,20 @@ void Checkpointer::stop() {
   compacting_.stop();
 }
 
+bool Checkpointer::is_loaded() const {
+  return context_.environment().engine.epoch() == engine_epoch_;
+}
+
 void Checkpointer::flush(OnDone on_done) {
-  waiting_.push_back(std::move(on_done));
+  const port::Engine& engine = context_.environment().engine;
+  waiting_.emplace_back([&engine, epoch = engine.epoch(),
+                         done = std::move(on_done)](base::Status status) mutable {
+    if (status.has_value() && engine.epoch() != epoch) {
+      status =
+          base::fail(base::ErrorCode::io_error, "the engine was reopened before the checkpoint");
+    }
+    done(std::move(status));
+  });
   if (!flushing_) {
     begin_flush();
   }
@@ -128,9 +140,8 @@ void Checkpointer::on_kept(model::ShardId shard, model::LogIndex index) {
 
 void Checkpointer::on_replaced(model::ShardId shard, model::LogIndex index) {
   on_kept(shard, index);
-  if (on_reopened_()) {
-    engine_epoch_ = context_.environment().engine.epoch();
-  }
+  // No engine has epoch 0, so the next tick tries again.
+  engine_epoch_ = on_reopened_() ? context_.environment().engine.epoch() : 0;
 }
 
 void Checkpointer::tick() {
@@ -255,8 +266,7 @@ void Checkpointer::begin_flush() {
 Microseconds Checkpointer::write_out(model::ShardId id, Shard& shard) {
   // A replica that has not loaded its state again since the engine was reopened has applied what
   // this flush will not hold.
-  const bool loaded = context_.environment().engine.epoch() == engine_epoch_;
-  replica::Replica* replica = loaded ? context_.find(id) : nullptr;
+  replica::Replica* replica = is_loaded() ? context_.find(id) : nullptr;
   if (replica == nullptr) {
     shard.flushing = shard.flushed;
     return kLook;
@@ -343,7 +353,8 @@ Microseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
     // A thousand large entries would be a gigabyte.
     upto = std::max(upto, history_end(shard));
   }
-  upto = std::min(upto, replica->protocol().trim_limit());
+  // A replica whose engine was reopened may have no state at the moment.
+  upto = std::min({upto, replica->protocol().trim_limit(), replica->applied()});
   if (upto <= shard.compacted) {
     return kLook;
   }

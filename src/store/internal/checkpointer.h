@@ -46,7 +46,10 @@ class Checkpointer {
     const auto found = shards_.find(shard);
     return found == shards_.end() ? model::LogIndex() : found->second.flushed;
   }
-  // Flushes now, or once more behind a flush that is running.
+  // False from a reopening of the engine until all replicas have loaded their state again.
+  [[nodiscard]] bool is_loaded() const;
+  // Flushes now, or once more behind a flush that is running. Fails when the engine is reopened in
+  // between, since what the caller wrote is then lost.
   void flush(OnDone on_done);
   // The same for who cannot wait longer than that: deadline_exceeded then. One at a time.
   void flush_until(base::Instant deadline, OnDone on_done);
@@ -62,6 +65,7 @@ class Checkpointer {
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
   // As of the last look at the file system.
   [[nodiscard]] bool lacks_room() const { return space_.left != replica::Space::enough; }
+  [[nodiscard]] replica::Space space() const { return space_.left; }
   [[nodiscard]] DiskUse disk_use() const { return disk_use_; }
 
  private:

@@ -10,6 +10,7 @@
 namespace ostraka::store {
 
 class Checkpointer;
+class Rollback;
 
 class Context {
  public:
@@ -40,13 +41,15 @@ class Context {
   // As Store::delete_piece().
   virtual void delete_piece(model::ShardId shard) = 0;
   [[nodiscard]] virtual Checkpointer& checkpoints() = 0;
+  [[nodiscard]] virtual Rollback& rollback() = 0;
   // Whether the engine has the copy of a shard that is to be absorbed here, as it was frozen.
   [[nodiscard]] virtual bool has_frozen(model::ShardId right, model::LogIndex frozen_at) = 0;
-  // Apply waits for another shard's copy, perhaps for ever: the leader was asked for a snapshot.
+  // Apply cannot proceed, because another shard's replica or this one's state is missing: the
+  // leader was asked for a snapshot.
   [[nodiscard]] virtual bool wants_snapshot(model::ShardId shard) const = 0;
   // A shard was split, and the part that has some of its keys is not open yet.
   [[nodiscard]] virtual bool awaits_child() const = 0;
-  // A snapshot of the shard is on its way into the engine.
+  // A snapshot of the shard, or of one that has absorbed it, is on its way into the engine.
   [[nodiscard]] virtual bool is_installing(model::ShardId shard) const = 0;
 };
 

@@ -8,6 +8,7 @@
 #include "model/shard.h"
 #include "port/log_store.h"
 #include "protocol/core/protocol.h"
+#include "replica/founding.h"
 #include "replica/replica.h"
 
 #include <functional>
@@ -33,8 +34,7 @@ struct Recovery {
     const std::shared_ptr<const model::Configuration>& initial, bool keeps_slots = false,
     const std::optional<model::ShardBounds>& bounds = {});
 
-// The first two entries of the log of a piece, from its founders: who votes, what it holds.
-inline constexpr model::LogIndex kFoundedAt{2};
+using replica::kFoundedAt;
 
 // Applies these two at once, and lets the protocol begin behind them: who has nothing then gets a
 // snapshot from every leader, never the log from its first entry. Commands from before a split

@@ -1,6 +1,8 @@
 #include "store/internal/snapshot_bounds.h"
 
 #include <algorithm>
+#include <optional>
+#include <string>
 #include <utility>
 
 namespace ostraka::store {
@@ -10,19 +12,48 @@ bool is_absorbed(const kv::StateMachine& state) {
   return state.freeze().has_value() && state.freeze()->absorbed;
 }
 
-// What was split off while the copy was away is no longer its own, and nobody else here has it:
-// CopyKeeper of the node begins no copy of keys that another one still holds.
-void add_split_off(model::ShardId shard, model::ShardBounds held, const std::string& upper,
-                   std::vector<port::FamilyRange>& ranges) {
-  if (upper.empty() || !held.holds(upper)) {
-    return;
-  }
-  held.lower = upper;
-  for (port::FamilyRange& range : kv::ranges_of(shard, held)) {
+void add_keys(model::ShardId shard, const model::ShardBounds& bounds,
+              std::vector<port::FamilyRange>& ranges) {
+  for (port::FamilyRange& range : kv::ranges_of(shard, bounds)) {
     if (range.family == port::Family::data || range.family == port::Family::history) {
       ranges.push_back(std::move(range));
     }
   }
+}
+
+// The bounds of the replicas that hold some of these keys in a later epoch, in key order.
+std::vector<model::ShardBounds> newer_holders(Context& context, const model::ShardBounds& keys) {
+  std::vector<model::ShardBounds> holders;
+  for (const model::ShardId each : context.shards()) {
+    const std::optional<model::ShardBounds>& bounds = context.find(each)->state_machine().bounds();
+    if (bounds.has_value() && bounds->epoch > keys.epoch && overlap(*bounds, keys)) {
+      holders.push_back(*bounds);
+    }
+  }
+  std::ranges::sort(holders, {}, &model::ShardBounds::lower);
+  return holders;
+}
+
+// Keys that were split off while the replica was away are cleared with it. No other replica should
+// hold them yet (CopyKeeper and Rollback see to that); if one does, its keys are left alone.
+void add_split_off(Context& context, model::ShardId shard, model::ShardBounds held,
+                   const std::string& upper, std::vector<port::FamilyRange>& ranges) {
+  if (upper.empty() || !held.holds(upper)) {
+    return;
+  }
+  held.lower = upper;
+  for (const model::ShardBounds& holder : newer_holders(context, held)) {
+    if (holder.lower > held.lower) {
+      model::ShardBounds gap = held;
+      gap.upper = holder.lower;
+      add_keys(shard, gap, ranges);
+    }
+    if (holder.upper.empty() || (!held.upper.empty() && holder.upper >= held.upper)) {
+      return;
+    }
+    held.lower = std::max(held.lower, holder.upper);
+  }
+  add_keys(shard, held, ranges);
 }
 
 }  // namespace
@@ -34,7 +65,7 @@ Replaced replaced_by(Context& context, model::ShardId shard, const model::ShardB
     if (!state.bounds().has_value() || is_absorbed(state) || !overlap(*state.bounds(), incoming)) {
       continue;
     }
-    add_split_off(each, *state.bounds(), incoming.upper, replaced.ranges);
+    add_split_off(context, each, *state.bounds(), incoming.upper, replaced.ranges);
     if (each != shard) {
       replaced.merged.push_back(each);
     }

@@ -5,6 +5,7 @@
 #include "codec/configuration.h"
 #include "codec/directory.h"
 #include "store/internal/checkpointer.h"
+#include "store/internal/rollback.h"
 #include "store/internal/snapshot_bounds.h"
 
 #include <algorithm>
@@ -101,6 +102,13 @@ bool SnapshotReceiver::is_installing(model::ShardId shard) const {
   return found != incoming_.end() && found->second->state == Incoming::State::installing;
 }
 
+bool SnapshotReceiver::absorbs(model::ShardId shard) const {
+  return std::ranges::any_of(incoming_, [shard](const auto& each) {
+    const std::vector<model::ShardId>& merged = each.second->work->merged;
+    return std::ranges::find(merged, shard) != merged.end();
+  });
+}
+
 // The keys of an installation that waits for room are spoken for: it would overwrite a newer copy.
 bool SnapshotReceiver::may_install(const Incoming& incoming) const {
   const auto is_in_the_way = [&incoming](const auto& each) {
@@ -108,7 +116,8 @@ bool SnapshotReceiver::may_install(const Incoming& incoming) const {
     return other.state == Incoming::State::installing && other.bounds.has_value() &&
            (overlap(*other.bounds, *incoming.bounds) || !other.work->merged.empty());
   };
-  return !incoming.bounds.has_value() || (may_replace(context_, incoming.shard, *incoming.bounds) &&
+  return !incoming.bounds.has_value() || (!context_.rollback().blocks_snapshot(incoming.shard) &&
+                                          may_replace(context_, incoming.shard, *incoming.bounds) &&
                                           std::ranges::none_of(incoming_, is_in_the_way));
 }
 
@@ -214,6 +223,9 @@ void SnapshotReceiver::replace_all(Incoming& incoming, Purpose purpose) {
   work->kept.clear();
   for (const model::ShardId other : context_.shards()) {
     if (other != incoming.shard) {
+      if (!context_.checkpoints().is_loaded()) {  // its index and ranges may not be the engine's
+        work->note(base::fail(base::ErrorCode::busy, "the engine was just reopened"));
+      }
       replica::Replica& replica = *context_.find(other);
       const model::LogIndex index = replica.write_out();
       work->kept.push_back({other, index, replica.state_machine().ranges()});
@@ -380,9 +392,24 @@ void SnapshotReceiver::end(Incoming& incoming, const SnapshotChunk& chunk) {
       context_.options().blocking_lane, [work] { work->seal(); },
       [this, alive = alive_, shard = incoming.shard, transfer = incoming.transfer] {
         if (*alive) {
-          on_staged(shard, transfer);
+          on_sealed(shard, transfer);
         }
       });
+}
+
+// Usually a checkpoint is all that is missing, and that is cheaper than another transfer.
+void SnapshotReceiver::on_sealed(model::ShardId shard, std::uint64_t transfer) {
+  const Incoming* incoming = find(shard, transfer);
+  if (incoming == nullptr || !incoming->bounds.has_value() ||
+      !context_.rollback().blocks_snapshot(shard)) {
+    on_staged(shard, transfer);
+    return;
+  }
+  context_.checkpoints().flush([this, alive = alive_, shard, transfer](const base::Status&) {
+    if (*alive) {
+      on_staged(shard, transfer);
+    }
+  });
 }
 
 void SnapshotReceiver::on_written(model::ShardId shard, std::uint64_t transfer,

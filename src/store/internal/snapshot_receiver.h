@@ -31,6 +31,8 @@ class SnapshotReceiver {
   // The shard is closed here. What is on its way into the engine gets there.
   void forget(model::ShardId shard);
   [[nodiscard]] bool is_installing(model::ShardId shard) const;
+  // A snapshot that is being installed brings the keys of this shard, whose replica is closed.
+  [[nodiscard]] bool absorbs(model::ShardId shard) const;
   [[nodiscard]] bool is_receiving(model::ShardId shard) const { return incoming_.contains(shard); }
   // What the protocol decided about the staged snapshot.
   void install(model::ShardId shard, const protocol::SnapshotMeta& meta);
@@ -47,6 +49,7 @@ class SnapshotReceiver {
   void write_piece(Incoming& incoming, const SnapshotChunk& chunk);
   void end(Incoming& incoming, const SnapshotChunk& chunk);
   void on_written(model::ShardId shard, std::uint64_t transfer, std::uint64_t sequence);
+  void on_sealed(model::ShardId shard, std::uint64_t transfer);
   void on_staged(model::ShardId shard, std::uint64_t transfer);
   // Through the protocol, or beneath it (repair).
   enum class Purpose : std::uint8_t { install, repair };

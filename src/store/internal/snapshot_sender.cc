@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "codec/configuration.h"
 #include "codec/directory.h"
+#include "store/internal/rollback.h"
 
 #include <algorithm>
 #include <array>
@@ -223,11 +224,13 @@ void SnapshotSender::start(const Wanted& wanted) {
                                                   ? &replica->protocol().configuration()
                                                   : state.configuration().get();
   // Whoever asked may not lead yet: an engine can bring its followers up before it serves. The
-  // engine of the store must hold what is announced.
+  // engine of the store must hold what is announced; after a reopening it may not, whatever the
+  // replica remembers.
   if (term != wanted.term || replica->write_out() != state.applied() ||
       state.applied() < wanted.request.at_least || state.configuration() == nullptr ||
       (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
-      (state.bounds().has_value() && !has(*members, wanted.request.to))) {
+      (state.bounds().has_value() && !has(*members, wanted.request.to)) ||
+      !engine_holds(context_, wanted.shard, state)) {
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
     }

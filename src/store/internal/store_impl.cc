@@ -38,7 +38,7 @@ Store::Impl::Impl(Environment environment, Options options)
               listener_->on_checkpoint_failed(error);
             }
           },
-          [this] { return reload_all(); }),
+          [this] { return rollback_.reload(pieces_); }),
       repair_(*this,
               [this](const std::optional<base::Error>& damage) {
                 if (listener_ != nullptr) {
@@ -47,8 +47,10 @@ Store::Impl::Impl(Environment environment, Options options)
               }),
       scrubber_(*this),
       deletions_(*this),
+      rollback_(*this, [this](model::ShardId shard,
+                              bool is_remembered) { deletions_.begin(shard, is_remembered); }),
       successions_(
-          *this, [this](model::ShardId shard, model::ShardId child) { on_split(shard, child); },
+          *this, [this](model::ShardId shard, model::ShardId child) { expect_child(shard, child); },
           [this](model::ShardId shard) { deletions_.begin(shard); }),
       wake_queue_(*this),
       silence_(*this, wake_queue_),
@@ -99,6 +101,11 @@ std::vector<model::ShardId> Store::Impl::stored_pieces() {
 }
 
 void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
+  rollback_.note_change(shard, child, find(shard)->applied().next());
+  expect_child(shard, child);
+}
+
+void Store::Impl::expect_child(model::ShardId shard, model::ShardId child) {
   born_.emplace_back(shard, child);
   // In a turn of its own: the parent is in the middle of applying.
   born_timer_->arm(environment_.executor.now());
@@ -177,6 +184,7 @@ void Store::Impl::on_absorbed(model::ShardId shard, model::ShardId right) {
     merged_timer_->arm(environment_.executor.now() + kMergesTogether);
   }
   unkept_[shard] = find(shard)->applied().next();
+  rollback_.note_change(shard, right, unkept_[shard]);
   if (listener_ != nullptr) {
     listener_->on_merge(shard, right);
   }
@@ -258,7 +266,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
       std::ranges::find(born_, shard, &std::pair<model::ShardId, model::ShardId>::second) !=
       born_.end();  // its state may not be in the engine yet
   if (find(shard) != nullptr || is_born || deletions_.is_deleting(shard) ||
-      successions_.is_running(shard)) {
+      successions_.is_running(shard) || receiver_.absorbs(shard)) {
     return base::fail(base::ErrorCode::already_exists, "the shard is open, or being deleted");
   }
   OSTRAKA_ASSIGN(const bool is_buried, kv::is_buried(environment_.engine, shard));
@@ -311,11 +319,13 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   on_members(shard);
   opened.set_sessions(sessions_);
   opened.start();
+  opened.set_space(checkpointer_.space());
   if (opened.asleep()) {
     wake_queue_.add(shard, {});
   }
   for (const model::ShardId child : children) {
-    on_split(shard, child);
+    rollback_.note_change(shard, child, opened.applied());
+    expect_child(shard, child);
   }
   return {};
 }
@@ -332,6 +342,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   waiting_.erase(shard);
   unkept_.erase(shard);
   checkpointer_.remove(shard);
+  rollback_.on_closed(shard);
   sender_.forget(shard);
   receiver_.forget(shard);
   closed->stop();
@@ -347,6 +358,7 @@ void Store::Impl::stop() {
   merged_timer_->disarm();
   checkpointer_.stop();
   repair_.stop();
+  rollback_.stop();
   scrubber_.stop();
   silence_.stop();
   wake_queue_.stop();
@@ -546,21 +558,6 @@ void Store::Impl::tell_members() {
   if (listener_ != nullptr) {
     listener_->on_members(members_);
   }
-}
-
-bool Store::Impl::reload_all() {
-  // A child whose beginning was lost with the rest comes back with its parent's replay.
-  for (const model::ShardId piece : std::set<model::ShardId>(pieces_)) {
-    if (!has_state(piece).value_or(true) &&
-        find(piece)->protocol().status().first_index.prev() > kFoundedAt) {
-      static_cast<void>(close(piece));
-    }
-  }
-  bool all = true;
-  for (auto& [shard, replica] : replicas_) {
-    all = replica->reload_state() && all;
-  }
-  return all;
 }
 
 }  // namespace ostraka::store

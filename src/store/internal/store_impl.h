@@ -12,6 +12,7 @@
 #include "store/internal/peer_link.h"
 #include "store/internal/recovery.h"
 #include "store/internal/repair.h"
+#include "store/internal/rollback.h"
 #include "store/internal/scrubber.h"
 #include "store/internal/silence.h"
 #include "store/internal/snapshot_receiver.h"
@@ -60,14 +61,16 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
   [[nodiscard]] Successions& successions() { return successions_; }
   [[nodiscard]] base::Budget& record_budget() { return budgets_.records; }
-  [[nodiscard]] bool is_deleting() const { return deletions_.any(); }
+  [[nodiscard]] bool is_deleting() const {
+    return deletions_.any() || rollback_.defers_any_deletion();
+  }
   void set_deaf(bool deaf) { deaf_ = deaf; }
   [[nodiscard]] bool is_deaf_for(model::ShardId shard) const {
     return (deaf_ && shard != model::kHomeShard) || is_going(shard);
   }
   void set_going(std::vector<model::ShardId> sorted) { going_ = std::move(sorted); }
   [[nodiscard]] bool is_going(model::ShardId shard) const {
-    return std::ranges::binary_search(going_, shard);
+    return std::ranges::binary_search(going_, shard) || rollback_.defers_deletion(shard);
   }
   [[nodiscard]] bool must_abstain(const replica::Replica& copy,
                                   const peer::ReceivedMessage& received);
@@ -83,16 +86,20 @@ class Store::Impl final : public Context, public replica::Host {
   void on_log_damage(const base::Error& damage) override;
   void on_replaced(model::ShardId shard, model::LogIndex index) override;
   [[nodiscard]] std::unique_ptr<replica::Replica> close(model::ShardId shard) override;
-  void delete_piece(model::ShardId shard) override { deletions_.begin(shard, is_going(shard)); }
+  void delete_piece(model::ShardId shard) override {
+    rollback_.delete_when_safe(shard, is_going(shard));
+  }
+  [[nodiscard]] Rollback& rollback() override { return rollback_; }
   [[nodiscard]] Checkpointer& checkpoints() override { return checkpointer_; }
   [[nodiscard]] bool has_frozen(model::ShardId right, model::LogIndex frozen_at) override;
   [[nodiscard]] bool wants_snapshot(model::ShardId shard) const override {
     const auto waits = waiting_.find(shard);
-    return waits != waiting_.end() && waits->second.asked_at != base::Instant();
+    return (waits != waiting_.end() && waits->second.asked_at != base::Instant()) ||
+           rollback_.wants_snapshot(shard);
   }
   [[nodiscard]] bool awaits_child() const override { return !born_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
-    return receiver_.is_installing(shard);
+    return receiver_.is_installing(shard) || receiver_.absorbs(shard);
   }
 
   // replica::Host
@@ -127,11 +134,11 @@ class Store::Impl final : public Context, public replica::Host {
                                         std::unique_ptr<kv::StateMachine> state,
                                         Recovery& recovery);
   void tell_members();
+  void expect_child(model::ShardId shard, model::ShardId child);
   void open_born();
   void keep_merged();
   [[nodiscard]] bool is_kept(model::ShardId shard) const;
   [[nodiscard]] base::Result<bool> has_state(model::ShardId shard);
-  [[nodiscard]] bool reload_all();
 
   Environment environment_;
   mutable Options options_;
@@ -149,6 +156,7 @@ class Store::Impl final : public Context, public replica::Host {
   Repair repair_;
   Scrubber scrubber_;
   Deletions deletions_;
+  Rollback rollback_;
   Successions successions_;
   WakeQueue wake_queue_;
   Silence silence_;

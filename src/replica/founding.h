@@ -1,0 +1,12 @@
+// The start of the log of a shard that was created with its keyspace, not by a split.
+#pragma once
+
+#include "model/ids.h"
+
+namespace ostraka::replica {
+
+// The first two entries say who votes and which keys the shard holds. They stay in the stored log
+// until a checkpoint covers them, although the protocol's log starts after them.
+inline constexpr model::LogIndex kFoundedAt{2};
+
+}  // namespace ostraka::replica
