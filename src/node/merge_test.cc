@@ -271,7 +271,7 @@ TEST_F(MergeTest, ASnapshotRightBehindItLeavesTheKeysWithTheLeftOne) {
   store.set_deaf(false);
   const std::uint64_t checkpoints = store.status().checkpoints;
   ASSERT_TRUE(run_until([&] { return store.status().snapshots_installed > 0; }));
-  ASSERT_EQ(store.status().checkpoints, checkpoints);
+  ASSERT_GT(store.status().checkpoints, checkpoints);  // the merge is made durable first
   ASSERT_TRUE(run_until([this] { return all_have(1); }, Duration::seconds(60)));
   ASSERT_EQ(copy(behind, kLeft)->applied(), copy(ahead, kLeft)->applied());
   EXPECT_EQ(copy(behind, kLeft)->state_machine().state_hash(),
