@@ -20,6 +20,8 @@ ostraka_style_test(batches_self_test ${Python3_EXECUTABLE} cmake/batches_test.py
 ostraka_style_test(dashboard ${Python3_EXECUTABLE} packaging/grafana/dashboard.py --check)
 ostraka_style_test(format tools/tidy/format_check.sh)
 ostraka_style_test(python tools/tidy/python_check.sh)
+ostraka_style_test(shell tools/tidy/shell_check.sh)
+ostraka_style_test(stages ${Python3_EXECUTABLE} tools/stages_test.py)
 ostraka_style_test(javascript tools/tidy/javascript_check.sh)
 set_tests_properties(style.javascript PROPERTIES SKIP_RETURN_CODE 77)
 

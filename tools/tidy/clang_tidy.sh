@@ -12,8 +12,8 @@
 # run again while they hold, so a run that was cut short goes on where it stopped. Headers outside
 # the project are taken for granted: after an update of the system, delete that folder.
 set -uo pipefail
-cd "$(dirname "$0")/../.."
-build=build/tidy mode=all ref= seconds=0 jobs=$(nproc)
+cd "$(dirname "$0")/../.." || exit 1
+build=build/tidy mode=all ref='' seconds=0 jobs=$(nproc)
 while (($#)); do
   case $1 in
     --build) build=$2; shift 2 ;;
