@@ -45,6 +45,7 @@ set(scenario_names
     lossy
     members
     merge_crashes
+    merge_slow_links
     move_power_others
     power_all
     queues

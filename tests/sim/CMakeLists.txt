@@ -5,6 +5,12 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   file(GLOB scenarios CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/src/sim/scenarios/*.scn)
   foreach(file IN LISTS scenarios)
     file(STRINGS ${file} bugs REGEX "^planted ")
+    # "from 2" only skips the schedule as written. A later first seed was picked because it catches
+    # the bug, and stops doing so with the next change of timing.
+    if(bugs MATCHES " from ([3-9]|[1-9][0-9])")
+      message(FATAL_ERROR "${file}: a `planted` line depends on a hand-picked seed; write a "
+                          "directed scenario or raise the fault rate")
+    endif()
     if(bugs)
       get_filename_component(scenario ${file} NAME_WE)
       add_test(NAME sim.planted.${scenario} COMMAND ostraka sim --scenario ${scenario} --plant-each)
