@@ -43,7 +43,7 @@ def wait_for_backups(cluster):
     def knows(node):
         with node.client() as client:
             return client.pipeline([("OSTRAKA.BACKUP", "HISTORY")]) == [0]
-    wait_until(lambda: all(map(knows, cluster.nodes)), 30, "the cluster is at its newest version")
+    wait_until(lambda: all(map(knows, cluster.nodes)), 30, "the cluster version has backups")
 
 
 def empty(node, *databases):

@@ -72,7 +72,7 @@ class Worker(threading.Thread):
 
 def create_keyspace(cluster):
     wait_until(lambda: (cluster.nodes[0].status() or {}).get("cluster_version", 0) >= 3, 30,
-               "the newest cluster version")
+               "cluster version 3 or later")
     body = {"name": "cut", "partition": "slots", "database": CUT, "shards": 3}
     status, answer = cluster.nodes[0].post("/admin/keyspace/create", body)
     assert status == 200, answer
