@@ -309,9 +309,9 @@ const tests = {
     writeFileSync(path, "not json");
     await page.locator("#file").setInputFiles(path);
     await page.getByRole("alert").filter({hasText: "is not JSON"}).waitFor();
-    writeFileSync(path, '{"format": "ostraka-lab-run", "version": 2}');
+    writeFileSync(path, '{"format": "ostraka-lab-run", "version": 3}');
     await page.locator("#file").setInputFiles(path);
-    await page.getByRole("alert").filter({hasText: "version 2"}).waitFor();
+    await page.getByRole("alert").filter({hasText: "version 3"}).waitFor();
   },
 
   async simulation(world) {
@@ -346,7 +346,7 @@ const tests = {
       ["notes.txt", "Dear diary", /notes\.txt is not JSON/],
       ["list.json", "[1, 2]", /must be a JSON object/],
       ["other.json", '{"events": []}', /'format' is not ostraka-lab-run/],
-      ["next.json", JSON.stringify({...run, version: 2}), /version 2, this page reads version 1/],
+      ["next.json", JSON.stringify({...run, version: 3}), /version 3, this page reads versions 1/],
       ["torn.json", text.slice(0, text.length / 2), /torn\.json is not JSON/],
       ["empty.json", JSON.stringify({...run, processes: []}), /no processes/],
       ["foreign.json", JSON.stringify({...run, processes: run.processes.slice(1)}), /does not/],

@@ -108,8 +108,9 @@ test("times are read and written", () => {
 test("what is no run is refused with a reason", () => {
   const good = {format: "ostraka-lab-run", version: 1, processes: [{name: "a"}]};
   assert.equal(readRun(good).moments.length, 1);
+  assert.equal(readRun({...good, version: 2}).moments.length, 1);
   const cases = [[null, /JSON object/], [[], /JSON object/], [{}, /format/],
-    [{...good, version: 2}, /version 2/], [{...good, processes: []}, /no processes/],
+    [{...good, version: 3}, /version 3/], [{...good, processes: []}, /no processes/],
     [{...good, processes: [{name: "a"}, {name: "a"}]}, /two processes/],
     [{...good, events: {}}, /not a list/], [{...good, events: [null]}, /event 1/],
     [{...good, events: [event(2, 0, "a", "start")]}, /id 2/],

@@ -48,7 +48,8 @@ function checkHead(value) {
     "this is not a run of the laboratory: it must be a JSON object");
   need(value.format === "ostraka-lab-run",
     "this is not a run of the laboratory: its 'format' is not ostraka-lab-run");
-  need(value.version === 1, `the run has version ${value.version}, this page reads version 1`);
+  need(value.version === 1 || value.version === 2,
+    `the run has version ${value.version}, this page reads versions 1 and 2`);
   need(Array.isArray(value.processes) && value.processes.length > 0, "the run has no processes");
 }
 

@@ -142,7 +142,7 @@ Json json_of(const Plot& plot) {
 
 void put_head(const Record& record, Json& run) {
   run = {{"format", "ostraka-lab-run"},
-         {"version", 1},
+         {"version", 2},
          {"protocol", record.protocol},
          {"title", record.title},
          {"scenario", record.scenario},

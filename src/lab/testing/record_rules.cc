@@ -48,7 +48,7 @@ class Rules {
 
   void head() {
     need(run_.value("format", "") == "ostraka-lab-run", "the format is not ostraka-lab-run");
-    need(run_.value("version", 0) == 1, "the version is not 1");
+    need(run_.value("version", 0) == 2, "the version is not 2");
     for (const char* key : {"protocol", "title", "scenario", "scenario_title", "command"}) {
       need(run_.contains(key) && run_[key].is_string(), "'{}' is no text", key);
     }

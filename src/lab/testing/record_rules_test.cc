@@ -15,7 +15,7 @@ namespace {
 using Json = nlohmann::json;
 
 Json good() {
-  return Json::parse(R"({"format":"ostraka-lab-run","version":1,"protocol":"p","title":"P",
+  return Json::parse(R"({"format":"ostraka-lab-run","version":2,"protocol":"p","title":"P",
     "scenario":"s","scenario_title":"S","seed":1,"parameters":{},"set":{},"interventions":[],
     "command":"ostraka lab run p","processes":[{"name":"a","role":""},{"name":"b","role":""}],
     "steps":[],"end":{"time":30,"reason":"quiet"},"remarks":[],"plots":[],
