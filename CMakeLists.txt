@@ -1,10 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
-project(ostraka VERSION 0.1.0 LANGUAGES CXX)
+project(ostraka VERSION 0.2.0 LANGUAGES CXX)
 
 option(OSTRAKA_WERROR "Turn compiler warnings into errors (packagers may switch it off)" ON)
 option(OSTRAKA_UNITE "Compile the sources of a module in batches: half the work for all of them" OFF)
 option(OSTRAKA_FUZZ "Build the libFuzzer targets instead of the tests" OFF)
 set(OSTRAKA_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
+set(OSTRAKA_COMMIT "" CACHE STRING "The commit that `ostraka version` shows; empty: ask git")
 option(BUILD_TESTING "Build the tests" ON)
 
 # Defaults for every target of this project; no flag variable is touched here.

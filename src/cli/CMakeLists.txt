@@ -107,7 +107,15 @@ ostraka_module(
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   PUBLIC_EXTERNAL CLI11::CLI11)
 
-target_compile_definitions(ostraka_cli PRIVATE OSTRAKA_VERSION="${PROJECT_VERSION}")
+set(version_source ${CMAKE_CURRENT_BINARY_DIR}/version.cc)
+add_custom_target(
+  ostraka_version_source
+  COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DVERSION=${PROJECT_VERSION}
+          -DCOMMIT=${OSTRAKA_COMMIT} -DOUTPUT=${version_source} -P
+          ${PROJECT_SOURCE_DIR}/cmake/version_source.cmake
+  BYPRODUCTS ${version_source}
+  VERBATIM)
+target_sources(ostraka_cli PRIVATE ${version_source})
 
 # Less memory and less time than the allocator of the C library; a sanitizer brings its own.
 add_library(ostraka_allocator INTERFACE)

@@ -51,8 +51,6 @@ void complain(std::string_view line) {
   std::fflush(stderr);
 }
 
-std::string_view version() { return OSTRAKA_VERSION; }
-
 std::string own_path() {
   std::array<char, PATH_MAX> path{};
   const ssize_t length = ::readlink("/proc/self/exe", path.data(), path.size());

@@ -42,7 +42,7 @@ using CommandFactory = std::unique_ptr<Command> (*)();
 
 // Prints one line "ostraka: …" to standard error.
 void complain(std::string_view line);
-// The version of this program.
+// The release and commit of this program, as "0.2.0+1a2b3c4d" (cmake/version_source.cmake).
 [[nodiscard]] std::string_view version();
 // The path of this executable, for starting servers.
 [[nodiscard]] std::string own_path();

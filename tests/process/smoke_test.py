@@ -7,6 +7,7 @@ import sys
 import time
 
 from harness import ENGINE, Cluster, RedisError
+from program import order, run
 
 METRICS_PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs" / "metrics.md"
 
@@ -23,6 +24,13 @@ def check_every_node_serves(cluster):
         assert node.get("/health")[0] == 200
         assert node.get("/ready")[0] == 200
         assert "ostraka_raft_term" in node.get("/metrics")[1]
+
+
+def check_version(cluster):
+    """Operators compare these two during an upgrade."""
+    shown = run("version").stdout.split()[1]
+    assert re.fullmatch(r"\d+\.\d+\.\d+(\+[\w.-]+)?", shown), shown
+    assert order(cluster.nodes[0], "status").count(f" {shown} ") == len(cluster.nodes)
 
 
 def documented_metrics():
@@ -88,6 +96,7 @@ def main():
         print(f"engine: {engine}, leader: {leader.name}")
         assert leader.status()["engine"] == engine
         check_every_node_serves(cluster)
+        check_version(cluster)
         check_order_on_a_connection(cluster)
         check_metrics(cluster)
         for node in cluster.nodes:
