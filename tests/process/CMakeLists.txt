@@ -108,6 +108,7 @@ ostraka_process_fault_test(replace)
 
 # Data directories and the program of a release: tests/released, OSTRAKA_RELEASED.
 ostraka_process_fault_test(released_data)
+ostraka_process_test(released_keyspaces)
 ostraka_process_fault_test(upgrade)
 ostraka_process_fault_test(two_programs)
 if(TEST process.two_programs)
@@ -139,10 +140,16 @@ ostraka_process_engine_test(pause)
 ostraka_process_engine_test(partition)
 ostraka_process_engine_test(upgrade)
 
+foreach(name IN ITEMS upgrade upgrade.multi-paxos upgrade.zab)
+  if(TEST process.${name})
+    set_tests_properties(process.${name} PROPERTIES TIMEOUT 400)  # once for each release
+  endif()
+endforeach()
+
 # These fill disks and load the machine: a stage of their own, one for each processor at a time.
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption lost_tail unfit_leader
-    thousand_shards released_data upgrade upgrade.multi-paxos upgrade.zab)
+    thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()

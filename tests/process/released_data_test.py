@@ -9,6 +9,7 @@ import sys
 import time
 
 from harness import Cluster, wait_until
+from program import begin, end
 
 ARCHIVES = pathlib.Path(__file__).resolve().parent.parent / "released"
 HOUR_MS = 3_600_000
@@ -83,11 +84,28 @@ def check_archive(archive):
     print(f"  {archive.name}: {sum(map(len, content['databases'].values()))} keys", flush=True)
 
 
+def check_copy_of_one_directory():
+    """What docs/upgrade.md advises at cluster version 1, which has no backups: a copy of one
+    stopped node's directory becomes a new cluster."""
+    with Cluster(1) as cluster:
+        old = pathlib.Path(cluster.folder) / "old"
+        old.mkdir()
+        content = unpack(ARCHIVES / "586ae10.raft-3.tar.xz", old)
+        node = cluster.nodes[0]
+        subprocess.run(["cp", "-a", old / node.name, node.folder], check=True)
+        end(begin("recover", "--data-dir", node.folder, "--yes"))
+        node.flags = ["--peer", f"127.0.0.1:{node.peer}"]
+        node.start()
+        check(cluster, content)
+        write(cluster, content, "copied")
+
+
 def main():
     archives = sorted(ARCHIVES.glob("*.tar.xz"))
     assert archives, f"{ARCHIVES} holds no data directory"
     for archive in archives:
         check_archive(archive)
+    check_copy_of_one_directory()
     print("ok")
 
 

@@ -2,24 +2,17 @@
 Debian builds it, with another RocksDB. Each takes a snapshot of the other's, then each data
 directory goes on with the other program; every key is read back from each of them as the leader.
 
-OSTRAKA_RELEASED names the other program."""
+OSTRAKA_RELEASED names the other program; of several, the last."""
 
-import os
 import sys
 
-from harness import Cluster, RedisError, binary, skip, wait_until
+from harness import Cluster, RedisError, binary, wait_until
+from upgrade_test import released_programs
 from workload import Load, seeded
 
 # 330 MB, more than the log keeps for a member that is away. Every second value is large enough for
 # a file of its own.
 KEYS, AT_ONCE, SMALL, LARGE = 4400, 20, 50_000, 100_000
-
-
-def other_program():
-    path = os.environ.get("OSTRAKA_RELEASED", "")
-    if not os.access(path, os.X_OK):
-        skip(f"OSTRAKA_RELEASED='{path}' is no program: scripts/test --full builds the release")
-    return path
 
 
 def lead(cluster, node):
@@ -87,7 +80,7 @@ def send_snapshot(cluster, sender, receiver, content):
 
 
 def main():
-    today, other = binary(), other_program()
+    today, other = binary(), released_programs()[-1]
     content = {}
     with Cluster(3, program=other) as cluster:
         first, second = cluster.nodes[:2]

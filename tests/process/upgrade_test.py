@@ -2,20 +2,78 @@
 killed at each step, and one node goes a step back in the middle. The way back ends when the cluster
 version is raised: then the released program is refused, and says so.
 
-OSTRAKA_RELEASED names the released program."""
+OSTRAKA_RELEASED names the released programs, separated by ':'. If a release has keyspaces, clients
+write to one of every kind meanwhile."""
 
+import contextlib
 import os
+import random
+import subprocess
 import sys
+import threading
 
-from harness import Cluster, binary, skip, wait_until
+from harness import Cluster, RedisError, binary, skip, wait_until
+from keyspace_kinds import KEYSPACES, Ledger, connect
 from workload import Load, seeded
 
+FIRST_VERSION_WITH_ALL_KINDS = 3
 
-def released():
-    path = os.environ.get("OSTRAKA_RELEASED", "")
-    if not os.access(path, os.X_OK):
-        skip(f"OSTRAKA_RELEASED='{path}' is no program: scripts/test --full builds the release")
-    return path
+
+def released_programs():
+    text = os.environ.get("OSTRAKA_RELEASED", "")
+    if not all(os.access(path, os.X_OK) for path in text.split(":")):
+        skip(f"OSTRAKA_RELEASED='{text}' names no programs: scripts/test --full builds them")
+    return text.split(":")
+
+
+class KeyspaceWriters:
+    """Creates the keyspaces with the cluster's program, and writes to each from a thread."""
+
+    def __init__(self, cluster, rng, keyspaces):
+        self.cluster = cluster
+        self.ledgers = [Ledger(keyspace) for keyspace in keyspaces]
+        self.ending = threading.Event()
+        for name, database, flags, _ in keyspaces:
+            subprocess.run([cluster.program, "keyspace", "create", name, "--db", str(database),
+                            *map(str, flags), "--endpoint", f"127.0.0.1:{cluster.nodes[0].http}"],
+                           check=True)
+        self.threads = [threading.Thread(target=self.write, daemon=True,
+                                         args=(ledger, random.Random(rng.random())))
+                        for ledger in self.ledgers]
+        for thread in self.threads:
+            thread.start()
+
+    def write(self, ledger, rng):
+        while not self.ending.wait(0.05):
+            node = rng.choice(self.cluster.nodes[:3])
+            with contextlib.suppress(OSError, RedisError), \
+                    connect(node, ledger.keyspace.database) as client:
+                ledger.write(client, node)
+                ledger.increment(client)
+
+    def wait_for_progress(self):
+        for ledger in self.ledgers:
+            before = len(ledger.acknowledged)
+            wait_until(lambda: len(ledger.acknowledged) > before, 30,
+                       f"{ledger.keyspace.name} takes writes")
+
+    def judge(self):
+        self.wait_for_progress()
+        self.ending.set()
+        for thread in self.threads:
+            thread.join()
+        for ledger in self.ledgers:
+            def is_read():
+                with contextlib.suppress(RedisError), \
+                        connect(self.cluster.nodes[0], ledger.keyspace.database) as client:
+                    if not ledger.keyspace.linearizable:
+                        client.call("OSTRAKA.CONSISTENCY", "all")
+                    wrong = ledger.compare(client)
+                    # A leaderless keyspace may still have to hand hints over.
+                    assert not wrong or not ledger.keyspace.linearizable, wrong
+                    return not wrong
+            wait_until(is_read, 60, f"{ledger.keyspace.name} has every acknowledged write")
+            print(f"  {ledger.keyspace.name}: {len(ledger.acknowledged)} keys", flush=True)
 
 
 def replace(cluster, load, node, program):
@@ -37,19 +95,16 @@ def version(cluster):
     return status.get("cluster_version", 1) if status else None
 
 
-def upgrade(cluster, load, rng, old, new):
-    order = rng.sample(cluster.nodes, len(cluster.nodes))
-    replace(cluster, load, order[0], new)
-    replace(cluster, load, order[1], new)
-    print("  two upgraded, one goes back", flush=True)
-    replace(cluster, load, order[0], old)
-    replace(cluster, load, order[0], new)
-    replace(cluster, load, order[2], new)
-    assert version(cluster) == 1, "the way back is open"
-    print("  all upgraded, one goes back", flush=True)
-    replace(cluster, load, order[1], old)
-    replace(cluster, load, order[1], new)
-    assert version(cluster) == 1, "the way back is open"
+def upgrade(cluster, load, writers, rng, programs):
+    old, new = programs
+    before = version(cluster)
+    first, second, third = rng.sample(cluster.nodes, len(cluster.nodes))
+    # One node goes back when two are upgraded, and one when all are.
+    for node, program in ((first, new), (second, new), (first, old), (first, new), (third, new),
+                          (second, old), (second, new)):
+        replace(cluster, load, node, program)
+        writers.wait_for_progress()
+        assert version(cluster) == before, "the way back is open"
 
 
 def end_the_way_back(cluster, load):
@@ -58,7 +113,12 @@ def end_the_way_back(cluster, load):
         node.flags += ["--raise-version-after", "0"]
         node.start()
         load.wait_for_progress()
-    wait_until(lambda: version(cluster) >= 2, 30, "the cluster version is raised")
+
+    def is_raised():
+        nodes = (cluster.nodes[0].status() or {}).get("nodes")
+        return bool(nodes) and all(node["reachable"] and node["cluster_version"] ==
+                                   node["cluster_version_known"] for node in nodes)
+    wait_until(is_raised, 30, "the cluster version is raised")
 
 
 def check_refusal(cluster, load, old, new):
@@ -84,19 +144,29 @@ def check_refusal(cluster, load, old, new):
     load.wait_for_progress()
 
 
-def main():
-    old, new = released(), binary()
-    rng = seeded()
+def check_release(old, new, rng):
+    print(old, flush=True)
     with Cluster(3, program=old) as cluster:
         cluster.start_all()
-        cluster.wait_for_leader()
-        with Load(cluster, rng) as load:
+        with cluster.wait_for_leader().client() as client:
+            client.call("SET", "first", "x")  # a new cluster has its version before its first write
+        has_all = version(cluster) >= FIRST_VERSION_WITH_ALL_KINDS
+        writers = KeyspaceWriters(cluster, rng, KEYSPACES[1:] if has_all else ())
+        with Load(cluster, rng, elements=has_all) as load:
             load.wait_for_progress(200)
-            upgrade(cluster, load, rng, old, new)
+            upgrade(cluster, load, writers, rng, (old, new))
             end_the_way_back(cluster, load)
             check_refusal(cluster, load, old, new)
+        writers.judge()
         cluster.wait_until_whole()
+        cluster.program = new  # it judges: a release may be built without its checker
         load.judge()
+
+
+def main():
+    rng = seeded()
+    for old in released_programs():
+        check_release(old, binary(), rng)
     print("ok")
 
 

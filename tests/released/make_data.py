@@ -83,6 +83,20 @@ def fill(cluster: harness.Cluster) -> Content:
     return content
 
 
+def pack(folder: pathlib.Path, names: list[str], archive: pathlib.Path) -> None:
+    """Writes `archive` with the ending .xz."""
+    # Segments of the log are full of zeroes. Copied they are holes, which tar leaves out.
+    packed = folder / f"packed-{archive.name}"
+    packed.mkdir()
+    subprocess.run(["cp", "-r", "--sparse=always", *(str(folder / n) for n in names), str(packed)],
+                   check=True)
+    subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
+                    "-C", str(packed), "-cf", str(archive), *names], check=True)
+    subprocess.run(["xz", "-9e", "--force", str(archive)], check=True)
+    size = archive.with_suffix(".tar.xz").stat().st_size
+    print(f"{archive.name}.xz: {size / 1024:.0f} KB", flush=True)
+
+
 def make(binary: str, release: str, kind: str, engine: str, nodes: int,
          out: pathlib.Path) -> None:
     harness.ENGINE = engine
@@ -95,19 +109,8 @@ def make(binary: str, release: str, kind: str, engine: str, nodes: int,
         (folder / "content.json").write_text(json.dumps(
             {"made_ms": int(time.time() * 1000), "members": members,
              "databases": content.databases}))
-        # Segments of the log are full of zeroes. Copied they are holes, which tar leaves out.
-        names = ["content.json", *(n.name for n in cluster.nodes)]
-        packed = folder / "packed"
-        packed.mkdir()
-        subprocess.run(["cp", "-r", "--sparse=always", *(str(folder / n) for n in names),
-                        str(packed)], check=True)
-        archive = out / f"{release}.{kind}.tar"
-        subprocess.run(["tar", "--sparse", "--sort=name", "--owner=0", "--group=0",
-                        "--numeric-owner", "-C", str(packed), "-cf", str(archive), *names],
-                       check=True)
-        subprocess.run(["xz", "-9e", "--force", str(archive)], check=True)
-        size = archive.with_suffix(".tar.xz").stat().st_size
-        print(f"{archive.name}.xz: {size / 1024:.0f} KB", flush=True)
+        pack(folder, ["content.json", *(n.name for n in cluster.nodes)],
+             out / f"{release}.{kind}.tar")
 
 
 def main() -> int:
