@@ -106,6 +106,13 @@ ostraka_process_fault_test(lost_tail)
 ostraka_process_fault_test(unfit_leader)
 ostraka_process_fault_test(replace)
 
+# Faults and concurrent admin commands: docs/nemesis.md. The limit leaves room for its own, which
+# say what did not finish.
+ostraka_process_test(nemesis)
+if(TEST process.nemesis)
+  set_tests_properties(process.nemesis PROPERTIES TIMEOUT 500)
+endif()
+
 # Data directories and the program of a release: tests/released, OSTRAKA_RELEASED.
 ostraka_process_fault_test(released_data)
 ostraka_process_test(released_keyspaces)
@@ -149,7 +156,7 @@ endforeach()
 # These fill disks and load the machine: a stage of their own, one for each processor at a time.
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption lost_tail unfit_leader
-    thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab)
+    nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()

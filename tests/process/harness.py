@@ -261,7 +261,7 @@ class Cluster:
     def __init__(self, count, program=None, flags=()):
         self.program = program or binary()
         self.folder = tempfile.mkdtemp(prefix="ostraka-test-")
-        ports = free_ports(3 * count)
+        ports = free_ports(3 * count) if count else []
         self.nodes = [Node(self.program, self.folder, f"n{i + 1}", ports[3 * i:3 * i + 3])
                       for i in range(count)]
         members = ",".join(f"{n.name}=127.0.0.1:{n.peer}" for n in self.nodes)

@@ -1,0 +1,140 @@
+"""The clients of a nemesis run, and the histories that they record."""
+
+import collections
+import contextlib
+import itertools
+import json
+import time
+
+from harness import RedisError
+from keyspace_kinds import KEYSPACES, RANGES, SLOTS, TIMEOUT, Ledger, attempt, connect
+from nemesis_cluster import LEAVING, MEMBER, REMOVED, Violation
+from workload import History
+
+PAUSE = 0.04  # seconds between the commands of one client, so that the servers get the processor
+BALLAST_BYTES = 32 << 10
+# To a node that has just started, this looks like a keyspace that is newer than its checkpoint.
+UNKNOWN_DATABASE = 999
+
+
+class Clients:
+    def __init__(self, cluster):
+        self.cluster = cluster
+        self.ledgers = {keyspace: Ledger(keyspace) for keyspace in KEYSPACES}
+        self.registers = History("register")
+        self.transactions = History("transactions")
+        self.numbers = itertools.count(1)
+        self.errors = collections.Counter()
+        self.forbidden = {}  # keys that must not be in database 0 -> the replies that say so
+
+    def run(self, rng, ending):
+        """One client. Like a real one, it does not know that a node was removed."""
+        while not ending.is_set():
+            node = rng.choice(self.cluster.in_state(MEMBER, LEAVING, REMOVED))
+            keyspace = rng.choice(KEYSPACES)
+            try:
+                with connect(node, keyspace.database) as client:
+                    self.session(rng, client, node, keyspace, ending)
+            except (OSError, RedisError):
+                pass
+            ending.wait(PAUSE)
+
+    def session(self, rng, client, node, keyspace, ending):
+        process = next(self.numbers)
+        ledger = self.ledgers[keyspace]
+        steps = [lambda: ledger.write(client, node), lambda: ledger.increment(client)]
+        if keyspace.linearizable:
+            steps += [lambda: self.register(rng, client, keyspace, process)] * 2
+        if keyspace in (RANGES, SLOTS):
+            steps += [lambda: self.transaction(rng, client, keyspace, process),
+                      lambda: self.ballast(rng, client)]
+        for _ in range(10):
+            outcome, reply = rng.choice(steps)()
+            if outcome != "ok":
+                self.errors[str(reply).split()[0] if isinstance(reply, RedisError) else "I/O"] += 1
+            if outcome != "ok" or ending.wait(PAUSE):
+                return
+
+    def key(self, rng, keyspace, kind):
+        """Keys change with time: the checker's work grows with the unknown writes of one key."""
+        age = int(time.monotonic() - self.cluster.began) // 10
+        return f"{rng.choice('chow')}:{kind}:{keyspace.database}:{age}"
+
+    def register(self, rng, client, keyspace, process):
+        key = self.key(rng, keyspace, "register")
+        if rng.random() < 0.5:
+            return self.read_register(client, key, process)
+        value = f"v{next(self.numbers)}"
+        self.registers.add(process, "invoke", "write", key, value)
+        outcome, reply = attempt(client, ("SET", key, value))
+        self.registers.add(process, outcome, "write", key, value)
+        return outcome, reply
+
+    def read_register(self, client, key, process):
+        self.registers.add(process, "invoke", "read", key, None)
+        outcome, reply = attempt(client, ("GET", key))
+        value = reply.decode() if isinstance(reply, bytes) else None
+        self.registers.add(process, "ok" if outcome == "ok" else "fail", "read", key, value)
+        return outcome, reply
+
+    def transaction(self, rng, client, keyspace, process):
+        keys = sorted({self.key(rng, keyspace, "list") for _ in range(2)})
+        steps = [["append", key, next(self.numbers)] for key in keys]
+        return self.execute(client, [["r", self.key(rng, keyspace, "list"), None], *steps], process)
+
+    def execute(self, client, steps, process):
+        commands = [("RPUSH", key, element) if kind == "append" else ("LRANGE", key, 0, -1)
+                    for kind, key, element in steps]
+        self.transactions.add(process, "invoke", "txn", None, steps)
+        outcome, replies = attempt(client, ("MULTI",), *commands, ("EXEC",))
+        if outcome == "ok":
+            if replies is None or any(isinstance(reply, RedisError) for reply in replies):
+                raise Violation(f"a transaction was done in part: {commands}: {replies}")
+            steps = [step if step[0] == "append" else ["r", step[1], list(map(int, reply)) or None]
+                     for step, reply in zip(steps, replies)]
+        self.transactions.add(process, outcome, "txn", None, steps)
+        return outcome, replies
+
+    @staticmethod
+    def ballast(rng, client):
+        """Gives checkpoints and snapshots something to write when a disk is full."""
+        return attempt(client, ("SET", f"{rng.choice('chow')}:ballast:{rng.randrange(8)}",
+                                rng.randbytes(BALLAST_BYTES)))
+
+    def greet(self, node, rng):
+        """As soon as a restarted node listens, writes behind a SELECT without awaiting its reply.
+        A SELECT that fails with TRYAGAIN must not let the write go to database 0."""
+        key = f"stray:{next(self.numbers)}"
+        writes = ("SELECT", UNKNOWN_DATABASE), ("SET", key, "x")
+        commands = (("MULTI",), *writes, ("EXEC",)) if rng.random() < 0.5 else writes
+        end = time.monotonic() + TIMEOUT
+        while node.is_running() and time.monotonic() < end:
+            time.sleep(0.002)
+            with contextlib.suppress(OSError), node.client(TIMEOUT) as client:
+                replies = repr(client.pipeline(commands))
+                if "TRYAGAIN" in replies:
+                    self.forbidden[key] = replies
+                return
+
+    def read_histories(self, client, keyspace):
+        """Final reads, which make a lost last write visible to the checker."""
+        def own(keys):
+            return sorted({key for key in keys if key.split(":")[2] == str(keyspace.database)})
+        process = next(self.numbers)
+        registers = own(event["key"] for event in self.registers.events)
+        lists = own(step[1] for event in self.transactions.events for step in event["value"])
+        for key in registers + lists:
+            outcome, reply = (self.read_register(client, key, process) if key in registers else
+                              self.execute(client, [["r", key, None]], process))
+            if outcome != "ok":
+                raise RedisError(f"reading {key}: {reply}")
+
+    def judge(self):
+        self.registers.judge(self.cluster)
+        path = f"{self.cluster.folder}/history-transactions.jsonl"
+        with open(path, "w", encoding="utf-8") as out:
+            for event in self.transactions.events:
+                print(json.dumps({k: v for k, v in event.items() if k != "key"}), file=out)
+        code, verdict = self.cluster.tool("check", "--level", "strict-serializable", path)
+        if code != 0:
+            raise Violation(f"{path}: {verdict}")

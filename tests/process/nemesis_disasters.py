@@ -1,0 +1,130 @@
+"""Permanent losses of nodes, and the operator's recovery from them.
+
+They strike a settled cluster without clients. Then every replica has every write, so nothing may be
+lost; in the middle of other faults the loss of acknowledged writes would be allowed.
+"""
+
+import time
+
+from keyspace_kinds import HOME, RANGES, SLOTS
+from nemesis_cluster import Violation
+
+DISASTERS = ("lose", "recover", "rebuild")
+
+
+class Disasters:
+    def __init__(self, cluster, operator, checks):
+        self.cluster, self.operator, self.checks = cluster, operator, checks
+        self.ledgers = checks.clients.ledgers
+
+    def grow_to(self, count):
+        while len(self.cluster.members()) < count:
+            if not self.cluster.join(self.cluster.members()[0]):
+                raise Violation("a node cannot join although there is no fault")
+
+    def prepare(self, rng, replicas):
+        for keyspace in (RANGES, SLOTS):
+            self.checks.insist("keyspace", "alter", keyspace.name, "--replicas", replicas)
+        self.checks.settle()
+        self.checks.check_data(rng)
+        self.checks.settle()
+
+    def destroy(self, nodes):
+        self.cluster.note(f"lost for good: {' '.join(node.name for node in nodes)}")
+        for node in nodes:
+            self.cluster.kill(node)
+        for node in nodes:
+            self.cluster.retire(node)
+
+    def recover_shards(self):
+        self.cluster.admin(self.cluster.members()[0], "shard", "recover", "--yes", "--force")
+
+    def lose(self, rng):
+        """One or two nodes are lost, perhaps while they receive a replica, and are replaced."""
+        count = rng.choice([1, 2])
+        self.grow_to(3 + count)
+        self.prepare(rng, rng.choice([3, 5]) if count == 2 else 3)
+        victims = self.minority(rng, count)
+        target = victims[0].name
+        shards = [shard for shard in self.cluster.listed("shards") if target not in shard["copies"]]
+        if shards and rng.random() < 0.7:
+            shard = rng.choice(shards)
+            self.operator.order(rng, "shard", "move", shard["id"], "--from", shard["copies"][0],
+                                "--to", target, "--no-wait")
+            time.sleep(rng.uniform(0, 1))
+        self.destroy(victims)
+        self.checks.wait(self.shards_without_leader, "every shard has a leader")
+        self.checks.wait(self.checks.reconcile_members, "the lost nodes are removed")
+        self.grow_to(3 + count)
+        self.checks.settle()
+        self.checks.check_data(rng)
+
+    def minority(self, rng, count):
+        """At most `count` nodes, without which the home shard still has a majority."""
+        voters = set()
+
+        def unknown():
+            voters.update(member["name"] for member in self.cluster.listed("members")
+                          if member["role"] == "voter")
+            return not voters
+        self.checks.wait(unknown, "the voters are listed")
+        members, victims = self.cluster.members(), []
+        for node in rng.sample(members, len(members)):
+            lost = {each.name for each in (*victims, node)}
+            if len(victims) < count and 2 * len(voters - lost) > len(voters):
+                victims.append(node)
+        return victims
+
+    def shards_without_leader(self):
+        alive = {node.name for node in self.cluster.members()}
+        shards = self.cluster.listed("shards")
+        stuck = [shard for shard in shards if shard["leader"] not in alive]
+        if stuck:
+            self.recover_shards()
+        return stuck if shards else "no node lists the shards"
+
+    def recover(self, rng):
+        """All nodes but one are lost. After `ostraka recover` the survivor serves every keyspace
+        of which it held all shards."""
+        self.prepare(rng, 3)
+        shards = self.cluster.listed("shards")
+        names = {each["database"]: each["name"] for each in self.cluster.listed("keyspaces")}
+
+        def held_by(node):
+            return [keyspace for keyspace in self.ledgers if keyspace.linearizable and all(
+                node.name in shard["copies"] for shard in shards
+                if shard["keyspace"] == names.get(keyspace.database))]
+        survivor = max(self.cluster.members(), key=lambda node: len(held_by(node)))
+        held = held_by(survivor)
+        assert shards and names and set(held) - {HOME}, (shards, names)
+        self.destroy([node for node in self.cluster.members() if node is not survivor])
+        self.cluster.kill(survivor)
+        code, output = self.cluster.tool("recover", "--data-dir", survivor.folder, "--yes")
+        if code != 0:
+            raise Violation(f"ostraka recover: {output}")
+        survivor.flags = survivor.flags[:-2]  # without --cluster or --join
+        self.cluster.launch(survivor)
+        own = {shard["keyspace"] for shard in shards} & {names.get(k.database) for k in held}
+
+        def unserved():
+            self.recover_shards()
+            now = [shard for shard in self.cluster.listed("shards") if shard["keyspace"] in own]
+            return [s for s in now if s["leader"] != survivor.name] if now else "no shard is listed"
+        self.checks.wait(unserved, f"{survivor.name} serves the replicas that it held")
+        for keyspace in held:
+            self.checks.check_ledger(survivor, self.ledgers[keyspace])
+            self.checks.check_writable(survivor, keyspace)
+        self.cluster.note(f"{survivor.name} alone serves {[keyspace.name for keyspace in held]}")
+
+    def rebuild(self, rng):
+        """All nodes are lost. A new cluster gets the last backup, which has every write that was
+        acknowledged before it began."""
+        folder, began = self.operator.backups[-1]
+        self.destroy(self.cluster.members())
+        self.cluster.found()
+        if not self.operator.restore_from(rng, folder):
+            raise Violation(f"{folder} cannot be restored into a new cluster")
+        for keyspace, ledger in self.ledgers.items():
+            self.checks.check_ledger(rng.choice(self.cluster.members()), ledger, before=began)
+            self.checks.check_writable(rng.choice(self.cluster.members()), keyspace)
+        self.cluster.note("the restored cluster has every write from before the backup")

@@ -1,0 +1,90 @@
+"""The faults of a nemesis run. Each one ends by itself, and none destroys data."""
+
+import contextlib
+import os
+import subprocess
+
+from namespaces import resize_tmpfs
+from nemesis_cluster import DISK_MB, HOSTS
+
+FAULTS = ("kill", "pause", "partition", "disk")
+# Two nodes at once often take the majority away, and then most operations are only refused.
+SECOND_VICTIM = 0.3
+
+
+class Faults:
+    def __init__(self, cluster, clients, ending):
+        self.cluster, self.clients, self.ending = cluster, clients, ending
+        self.victims = set()
+
+    def take_victim(self, rng):
+        """Waits for its turn; returns None if the faults end first."""
+        victims_max = 2 if rng.random() < SECOND_VICTIM else 1
+        while not self.ending.wait(0.05):
+            with self.cluster.lock:
+                if len(self.victims) < victims_max:
+                    node = rng.choice([node for node in self.cluster.members()
+                                       if node not in self.victims and node.is_running()])
+                    self.victims.add(node)
+                    return node
+        return None
+
+    def strike(self, name, rng):
+        """Returns whether the fault took place."""
+        node = self.take_victim(rng)
+        if node is None:
+            return False
+        # A long fault outlasts --dead-after, so the cluster begins to replace the node's replicas.
+        seconds = rng.uniform(7, 9) if rng.random() < 0.1 else rng.uniform(0.3, 3)
+        self.cluster.note(f"fault: {name} {node.name} for {seconds:.1f} s")
+        with getattr(self, name)(node, rng):
+            self.ending.wait(seconds)
+        with self.cluster.lock:
+            self.victims.remove(node)
+        return True
+
+    @contextlib.contextmanager
+    def kill(self, node, rng):
+        self.cluster.kill(node)
+        yield
+        self.cluster.launch(node)
+        self.clients.greet(node, rng)
+
+    @contextlib.contextmanager
+    def pause(self, node, _rng):
+        node.pause()
+        yield
+        node.resume()
+
+    @contextlib.contextmanager
+    def partition(self, node, rng):
+        """Cuts the node off from all others or from some, in one direction or both. Clients still
+        reach it."""
+        others = [slot for slot in range(HOSTS) if slot != node.slot]
+        if rng.random() < 0.3:
+            others = rng.sample(others, HOSTS // 2)
+        outgoing, incoming = rng.choice([(True, True), (True, True), (True, False), (False, True)])
+        reset = rng.random() < 0.3
+        for other in others:
+            if outgoing:
+                self.cluster.network.cut(node.slot, other, reset)
+            if incoming:
+                self.cluster.network.cut(other, node.slot, reset)
+        yield
+        self.cluster.network.heal()
+
+    @contextlib.contextmanager
+    def disk(self, node, rng):
+        """The disk is full: to the last byte, or into the server's reserve. Shrinking it has the
+        same effect as filling it, and costs no processor time."""
+        left = rng.choice([0, 0, 1 << 20, 16 << 20])
+        for _ in range(20):  # refused when the server has written more meanwhile
+            space = os.statvfs(node.folder)
+            size = (space.f_blocks - space.f_bfree) * space.f_frsize + left
+            if subprocess.run(["mount", "-o", f"remount,size={size}", node.folder],
+                              capture_output=True, check=False).returncode == 0:
+                break
+        else:
+            raise AssertionError(f"the disk of {node.name} cannot be shrunk")
+        yield
+        resize_tmpfs(node.folder, DISK_MB)

@@ -1,0 +1,226 @@
+"""The operator of a nemesis run. Each method is one operation; they run concurrently with each
+other and with the faults. Any of them may be refused or fail, but none may lose data. Each returns
+whether the cluster accepted it."""
+
+import itertools
+import time
+
+from harness import RedisError
+from keyspace_kinds import BY_HAND, KEYSPACES, LETTERS, RANGES, SLOTS, Keyspace, Ledger, connect
+from nemesis_cluster import GONE, HOSTS, LEAVING, MEMBER, REMOVED, Violation
+from program import UNREACHABLE
+
+OPERATIONS = ("split", "merge", "reshard", "move", "pin", "transfer", "drain", "join", "remove",
+              "promote", "alter", "cut", "drop", "backup", "restore")
+MEMBERS_MIN, MEMBERS_MAX = 3, 5
+SHARDS_MAX = 8  # of one keyspace
+SLOT_COUNT = 16384
+
+
+def inside(rng, shard):
+    """A split point within the shard, or None. Ranges are only ever split at single letters."""
+    if shard["range"].startswith("slots "):
+        first, last = map(int, shard["range"].removeprefix("slots ").split("-"))
+        return rng.randint(first + 1, last) if first < last else None
+    lower, upper = shard["range"][1:-1].split(", ")
+    points = [letter for letter in LETTERS if (lower == "first key" or lower < letter) and
+              (upper == "end" or letter < upper)]
+    return rng.choice(points) if points else None
+
+
+class Operator:
+    def __init__(self, cluster, ending):
+        self.cluster, self.ending = cluster, ending
+        self.databases = itertools.count(30)
+        self.backups = []   # folder, and when the backup began
+        self.restored = []  # ledgers of the keyspaces that were dropped and restored
+
+    def order(self, rng, *words):
+        """Like a person, it tries another node when one has no leader or does not answer."""
+        for _ in range(3):
+            code = self.cluster.admin(self.cluster.any_member(rng), *words)[0]
+            if code != UNREACHABLE:
+                break
+            time.sleep(0.5)
+        return code == 0
+
+    def any_shard(self, rng):
+        shards = self.cluster.listed("shards")
+        return rng.choice(shards) if shards else None
+
+    def shards_to_reshape(self, rng):
+        name = rng.choice([RANGES, RANGES, SLOTS]).name
+        return [shard for shard in self.cluster.listed("shards") if shard["keyspace"] == name]
+
+    def split(self, rng):
+        shards = self.shards_to_reshape(rng)
+        if not 0 < len(shards) < SHARDS_MAX:
+            return False
+        shard = rng.choice(shards)
+        point = inside(rng, shard)
+        return point is not None and self.order(rng, "shard", "split", shard["id"], "--at", point)
+
+    def merge(self, rng):
+        shards = self.shards_to_reshape(rng)[:-1]
+        return bool(shards) and self.order(rng, "shard", "merge", rng.choice(shards)["id"])
+
+    def reshard(self, rng):
+        """Merges two neighbours and splits both within milliseconds. Starting the command-line
+        tool would take longer than the merge, so these go straight to the admin API."""
+        shards = self.shards_to_reshape(rng)
+        if len(shards) < 2:
+            return False
+        pairs = list(itertools.pairwise(shards))
+        # A merge begins at once only if both shards have the same replicas and leader.
+        together = [(a, b) for a, b in pairs if sorted(a["copies"]) == sorted(b["copies"])]
+        left, right = rng.choice(together or pairs)
+        node = self.cluster.any_member(rng)
+        if together and left["leader"] and left["leader"] != right["leader"]:
+            node.post("/admin/shard/transfer", {"shard": right["id"], "to": left["leader"]})
+            time.sleep(0.2)  # until the controller has the new leader's report
+        requests = [("merge", {"shard": left["id"]})]
+        requests += [("split", {"shard": shard["id"], "at": point}) for shard in (right, left)
+                     if (point := inside(rng, shard)) is not None]
+        if len(shards) >= SHARDS_MAX:
+            del requests[1:]
+        codes = []
+        for verb, body in requests:
+            codes.append(node.post(f"/admin/shard/{verb}", body)[0])
+            time.sleep(rng.choice([0, 0, 0.002, 0.005, 0.02]))
+        self.cluster.note(f"{requests} -> {codes}")
+        return 200 in codes
+
+    def move(self, rng):
+        shard = self.any_shard(rng)
+        free = [node.name for node in self.cluster.members()
+                if shard and node.name not in shard["copies"]]
+        if not free or not shard["copies"]:
+            return False
+        return self.order(rng, "shard", "move", shard["id"], "--from", rng.choice(shard["copies"]),
+                          "--to", rng.choice(free), "--no-wait")
+
+    def pin(self, rng):
+        shard = self.any_shard(rng)
+        if not shard or not shard["copies"]:
+            return False
+        done = self.order(rng, "shard", "transfer", shard["id"], "--to",
+                          rng.choice(shard["copies"]), "--pin")
+        self.ending.wait(rng.uniform(1, 5))
+        if rng.random() < 0.8:
+            self.order(rng, "shard", "unpin", shard["id"])
+        return done
+
+    def transfer(self, rng):
+        """Moves the leadership of the home shard, and the controller with it."""
+        return self.order(rng, "leader", "transfer", "--to",
+                          rng.choice(self.cluster.members()).name)
+
+    def spare_node(self, rng):
+        """Marks a node as draining, if enough others stay to hold three replicas."""
+        with self.cluster.lock:
+            staying = [node for node in self.cluster.in_state(MEMBER) if not node.draining]
+            if len(staying) <= MEMBERS_MIN:
+                return None
+            node = rng.choice(staying)
+            node.draining = True
+            return node
+
+    def drain(self, rng):
+        node = self.spare_node(rng)
+        if node is None:
+            return False
+        done = self.order(rng, "node", "drain", node.name, "--no-wait")
+        if not self.ending.wait(rng.uniform(1, 5)) and self.order(rng, "node", "undrain",
+                                                                  node.name):
+            node.draining = False
+        return done
+
+    def join(self, rng):
+        hosts_used = len(self.cluster.nodes) - len(self.cluster.in_state(GONE))
+        if len(self.cluster.members()) >= MEMBERS_MAX or hosts_used >= HOSTS:
+            return False
+        return self.cluster.join(self.cluster.any_member(rng))
+
+    def remove(self, rng):
+        node = self.spare_node(rng)
+        if node is None:
+            return False
+        node.state = LEAVING
+        if not self.order(rng, "node", "remove", node.name):
+            return False
+        node.state = REMOVED
+        return True
+
+    def promote(self, rng):
+        learners = [member["name"] for member in self.cluster.listed("members")
+                    if member["role"] == "learner"]
+        return bool(learners) and self.order(rng, "member", "promote", rng.choice(learners))
+
+    def alter(self, rng):
+        change = rng.choice([("--replicas", 1), ("--replicas", 3), ("--replicas", 5),
+                             ("--history", rng.choice(["1m", "off"]))])
+        return self.order(rng, "keyspace", "alter", rng.choice([RANGES, SLOTS]).name, *change)
+
+    def cut(self, rng):
+        """Shards database 0, or makes it whole again."""
+        is_cut = any(each["database"] == 0 for each in self.cluster.listed("keyspaces"))
+        how = ("whole",) if is_cut else rng.choice([("range", "--split-at", "k"),
+                                                    ("slots", "--shards", 2)])
+        return self.order(rng, "keyspace", "alter", 0, "--partition", *how, "--no-wait")
+
+    def temporary_keyspace(self, rng, flags):
+        """Creates a keyspace and writes to it; returns its ledger, or None."""
+        database = next(self.databases)
+        ledger = Ledger(Keyspace(f"temporary{database}", database, flags, True))
+        if not self.order(rng, "keyspace", "create", ledger.keyspace.name, "--db", database,
+                          *flags):
+            return None
+        for _ in range(10):
+            node = self.cluster.any_member(rng)
+            try:
+                with connect(node, database) as client:
+                    if all(ledger.write(client, node)[0] == "ok" for _ in range(10)):
+                        break
+            except (OSError, RedisError):
+                time.sleep(0.2)
+        return ledger
+
+    def drop(self, rng):
+        ledger = self.temporary_keyspace(rng, rng.choice(KEYSPACES[1:]).flags)
+        return ledger is not None and self.order(rng, "keyspace", "drop", ledger.keyspace.name,
+                                                 "--yes")
+
+    def backup(self, rng):
+        """Returns the folder of a new backup, or None."""
+        folder, began = f"{self.cluster.folder}/backup{next(self.databases)}", time.monotonic()
+        node = self.cluster.any_member(rng)
+        if self.cluster.tool("backup", "create", folder, "--patience", 15, "--endpoint",
+                             f"{node.host}:{node.redis}")[0] != 0:
+            return None
+        code, output = self.cluster.tool("backup", "verify", folder)
+        if code != 0:
+            raise Violation(f"a finished backup is damaged: {output}")
+        self.backups.append((folder, began))
+        return folder
+
+    def restore(self, rng):
+        """Backs a keyspace up, drops it, and restores it into the cluster that serves."""
+        ledger = self.temporary_keyspace(rng, ("--shards", 2, *BY_HAND))
+        folder = ledger and self.backup(rng)
+        if not folder or not self.order(rng, "keyspace", "drop", ledger.keyspace.name, "--yes"):
+            return False
+        if not self.restore_from(rng, folder, "--keyspace", ledger.keyspace.name):
+            return False
+        self.restored.append(ledger)
+        return True
+
+    def restore_from(self, rng, folder, *flags):
+        """An interrupted restore continues when it is run again."""
+        for _ in range(5):
+            node = self.cluster.any_member(rng)
+            if self.cluster.tool("backup", "restore", folder, *flags, "--endpoint",
+                                 f"{node.host}:{node.redis}", "--http",
+                                 f"{node.host}:{node.http}")[0] == 0:
+                return True
+            time.sleep(1)
+        return False

@@ -1,0 +1,214 @@
+"""Real servers under faults, while an operator issues admin commands concurrently and clients use
+every kind of keyspace. When the faults have ended, every accepted operation has finished or failed,
+every key is readable and writable, the histories are correct, and no node has aborted.
+
+The seed fixes the schedule and the choices, but not the timing. docs/nemesis.md has the details."""
+
+import argparse
+import collections
+import os
+import random
+import sys
+import threading
+import time
+import traceback
+
+from keyspace_kinds import KEYSPACES
+from namespaces import Network, enter
+from nemesis_checks import Checks
+from nemesis_clients import Clients
+from nemesis_cluster import HOSTS, NemesisCluster, Violation
+from nemesis_disasters import DISASTERS, Disasters
+from nemesis_faults import FAULTS, Faults
+from nemesis_operator import OPERATIONS, Operator
+
+CLIENTS = 6
+OPERATION_GAP, FAULT_GAP = 0.4, 2  # mean seconds from one to the next
+
+
+def schedule(rng, names, gap, seconds):
+    """(time, name) in order. Every name comes once before any comes again, and at least once."""
+    count = max(len(names), round(seconds / gap)) if names else 0
+    drawn = []
+    while len(drawn) < count:
+        drawn += rng.sample(names, len(names))
+    return list(zip(sorted(rng.uniform(0, seconds) for _ in range(count)), drawn))
+
+
+class Tasks:
+    """Threads whose failures fail the run. Only one of each name runs at a time."""
+
+    def __init__(self):
+        self.threads = {}
+        self.failures = []
+        self.succeeded = collections.Counter()
+
+    def start(self, name, action, *arguments):
+        def guarded():
+            try:
+                self.succeeded[name] += bool(action(*arguments))
+            except Exception as error:  # raised again by running()
+                self.failures.append(error)
+        if name not in self.running():
+            self.threads[name] = threading.Thread(target=guarded, daemon=True)
+            self.threads[name].start()
+
+    def running(self):
+        names = [name for name, thread in self.threads.items() if thread.is_alive()]
+        if self.failures:
+            raise self.failures[0]
+        return names
+
+
+class Run:
+    def __init__(self, cluster, options, seed):
+        self.cluster, self.options = cluster, options
+        self.rng = random.Random(seed)
+        self.ending = threading.Event()
+        self.clients = Clients(cluster)
+        self.operator = Operator(cluster, self.ending)
+        self.faults = Faults(cluster, self.clients, self.ending)
+        self.checks = Checks(cluster, self.clients, options.patience)
+        self.disasters = Disasters(cluster, self.operator, self.checks)
+        self.tasks = Tasks()
+
+    def fork(self):
+        """Random numbers for one task, so that its timing does not change the others' choices."""
+        return random.Random(self.rng.getrandbits(64))
+
+    def set_up(self):
+        self.cluster.found()
+        self.disasters.grow_to(4)
+        for keyspace in KEYSPACES[1:]:
+            self.checks.wait(lambda k=keyspace: self.is_missing(k), f"{keyspace.name} is created")
+        self.checks.settle()
+        for keyspace, ledger in self.clients.ledgers.items():
+            node = self.cluster.members()[0]
+            self.checks.through(node, keyspace, lambda client, book=ledger, at=node: any(
+                book.write(client, at)[0] != "ok" for _ in range(26)), "takes its first keys")
+
+    def is_missing(self, keyspace):
+        if any(each["name"] == keyspace.name for each in self.cluster.listed("keyspaces")):
+            return False
+        return not self.operator.order(random.Random(0), "keyspace", "create", keyspace.name,
+                                       "--db", keyspace.database, *keyspace.flags)
+
+    def storm(self):
+        """Clients, faults and operations at once. Returns when all of them have ended."""
+        seconds = self.options.seconds
+        operations = [name for name in self.options.operations if name in OPERATIONS]
+        events = (schedule(self.fork(), operations, OPERATION_GAP, seconds) +
+                  schedule(self.fork(), self.options.faults, FAULT_GAP, seconds))
+        self.ending.clear()
+        for number in range(CLIENTS):
+            self.tasks.start(f"client {number}", self.clients.run, self.fork(), self.ending)
+        began = time.monotonic()
+        for due, name in sorted(events):
+            time.sleep(max(0, began + due - time.monotonic()))
+            self.cluster.check_nodes()
+            if name in FAULTS:
+                self.tasks.start(name, self.faults.strike, name, self.fork())
+            else:
+                self.tasks.start(name, getattr(self.operator, name), self.fork())
+        time.sleep(max(0.5, began + seconds - time.monotonic()))
+        self.ending.set()
+        self.cluster.note("the faults end")
+        self.checks.wait(self.tasks.running, "every command has ended")
+
+    def check_temporary_keyspaces(self):
+        while self.operator.restored:
+            self.checks.check_ledger(self.cluster.members()[0], self.operator.restored.pop())
+
+        def drop_the_rest():
+            names = [each["name"] for each in self.cluster.listed("keyspaces")]
+            left = [name for name in names if name.startswith("temporary")]
+            for name in left:
+                self.operator.order(random.Random(0), "keyspace", "drop", name, "--yes")
+            return left or not names
+        self.checks.wait(drop_the_rest, "temporary keyspaces are dropped")
+
+    def play(self):
+        chosen = self.options.operations
+        self.set_up()
+        for _ in range(self.options.rounds):
+            self.storm()
+            self.checks.settle()
+            self.checks.check_data(self.fork())
+            self.check_temporary_keyspaces()
+            if "lose" in chosen:
+                self.disasters.lose(self.fork())
+        self.clients.judge()
+        if "rebuild" in chosen:
+            rng = self.fork()
+            self.checks.wait(lambda: not self.operator.backups and not self.operator.backup(rng),
+                             "there is a backup")
+        for name in ("recover", "rebuild"):
+            if name in chosen:
+                getattr(self.disasters, name)(self.fork())
+        self.cluster.check_nodes()
+        done = {name: self.tasks.succeeded[name] for name in (*chosen, *self.options.faults)
+                if name not in DISASTERS}
+        print(f"  done: {done}\n  errors of clients: {dict(self.clients.errors)}", flush=True)
+        assert not done or any(done.values()), "nothing was tested"
+
+
+def subset_of(known):
+    """Parses 'a,b' as those names, 'all,-a' as all but a, and 'none'."""
+    def parse(text):
+        names = set()
+        for word in text.split(","):
+            if word.removeprefix("-") not in (*known, "all", "none"):
+                raise argparse.ArgumentTypeError(f"'{word}' is not one of {', '.join(known)}")
+            if word.startswith("-"):
+                names.discard(word[1:])
+            else:
+                names.update(known if word == "all" else [word])
+        return [name for name in known if name in names]
+    return parse
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seed", type=int, default=int(os.environ.get("OSTRAKA_SEED", 1)))
+    parser.add_argument("--runs", type=int, default=1, help="with consecutive seeds")
+    parser.add_argument("--rounds", type=int, default=1, help="of faults and checks in each run")
+    parser.add_argument("--seconds", type=float, default=20, help="of faults in each round")
+    parser.add_argument("--patience", type=float, default=90,
+                        help="seconds for each step of the repair after the faults")
+    parser.add_argument("--operations", type=subset_of(OPERATIONS + DISASTERS), default="all,-lose",
+                        help=f"all, none, NAME or -NAME of: {', '.join(OPERATIONS + DISASTERS)}")
+    parser.add_argument("--faults", type=subset_of(FAULTS), default="all",
+                        help=f"the same of: {', '.join(FAULTS)}")
+    return parser.parse_args()
+
+
+def passes(network, options, seed):
+    print(f"seed {seed}", flush=True)
+    try:
+        with NemesisCluster(network) as cluster:
+            run = Run(cluster, options, seed)
+            try:
+                run.play()
+            finally:
+                run.ending.set()
+    except AssertionError as failure:
+        if not isinstance(failure, Violation):
+            traceback.print_exc()
+        print(f"FAILED seed {seed}: {failure}", flush=True)
+        return False
+    return True
+
+
+def main():
+    options = parse_options()
+    enter(network=True, tools=("ip", "nft"))
+    network = Network(HOSTS)
+    # Stops at the first failure: the threads of a failed run may still be at work.
+    if not all(passes(network, options, options.seed + i) for i in range(options.runs)):
+        return 1
+    print("ok")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
