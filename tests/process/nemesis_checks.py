@@ -20,6 +20,16 @@ class Checks:
             return objection()
         eventually(checked, self.patience, what)
 
+    def listed(self, what):
+        """A list of the admin API that cannot be empty; asks again while no node answers."""
+        found = []
+
+        def is_missing():
+            found.extend(self.cluster.listed(what))
+            return not found
+        self.wait(is_missing, f"the {what} are listed")
+        return found
+
     def insist(self, *words):
         """Repeats an admin command until it succeeds."""
         def refusal():

@@ -46,7 +46,7 @@ class Disasters:
         self.prepare(rng, rng.choice([3, 5]) if count == 2 else 3)
         victims = self.minority(rng, count)
         target = victims[0].name
-        shards = [shard for shard in self.cluster.listed("shards") if target not in shard["copies"]]
+        shards = [shard for shard in self.checks.listed("shards") if target not in shard["copies"]]
         if shards and rng.random() < 0.7:
             shard = rng.choice(shards)
             self.operator.order(rng, "shard", "move", shard["id"], "--from", shard["copies"][0],
@@ -61,13 +61,8 @@ class Disasters:
 
     def minority(self, rng, count):
         """At most `count` nodes, without which the home shard still has a majority."""
-        voters = set()
-
-        def unknown():
-            voters.update(member["name"] for member in self.cluster.listed("members")
-                          if member["role"] == "voter")
-            return not voters
-        self.checks.wait(unknown, "the voters are listed")
+        voters = {member["name"] for member in self.checks.listed("members")
+                  if member["role"] == "voter"}
         members, victims = self.cluster.members(), []
         for node in rng.sample(members, len(members)):
             lost = {each.name for each in (*victims, node)}
@@ -87,8 +82,8 @@ class Disasters:
         """All nodes but one are lost. After `ostraka recover` the survivor serves every keyspace
         of which it held all shards."""
         self.prepare(rng, 3)
-        shards = self.cluster.listed("shards")
-        names = {each["database"]: each["name"] for each in self.cluster.listed("keyspaces")}
+        shards = self.checks.listed("shards")
+        names = {each["database"]: each["name"] for each in self.checks.listed("keyspaces")}
 
         def held_by(node):
             return [keyspace for keyspace in self.ledgers if keyspace.linearizable and all(
@@ -96,7 +91,7 @@ class Disasters:
                 if shard["keyspace"] == names.get(keyspace.database))]
         survivor = max(self.cluster.members(), key=lambda node: len(held_by(node)))
         held = held_by(survivor)
-        assert shards and names and set(held) - {HOME}, (shards, names)
+        assert set(held) - {HOME}, f"no node holds a whole keyspace: {shards}"
         self.destroy([node for node in self.cluster.members() if node is not survivor])
         self.cluster.kill(survivor)
         code, output = self.cluster.tool("recover", "--data-dir", survivor.folder, "--yes")
