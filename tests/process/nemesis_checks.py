@@ -6,6 +6,7 @@ import re
 from harness import RedisError
 from keyspace_kinds import HOME, LETTERS, connect
 from nemesis_cluster import GONE, LEAVING, MEMBER, REMOVED, Violation, eventually
+from program import run
 
 
 class Checks:
@@ -147,6 +148,17 @@ class Checks:
                          "is readable")
         self.through(members[0], HOME, self.check_no_stray_key, "is readable")
         self.cluster.note("every key is readable and writable")
+
+    def check_replicas(self):
+        """The replicas of each shard are equal. One that differed is rebuilt by the cluster, but
+        leaves its data in quarantine."""
+        if "verify" not in run("shard", "--help").stdout:
+            self.cluster.note("replicas are not compared: this release has no 'shard verify'")
+            return
+        self.insist("shard", "verify")
+        for node in self.cluster.members():
+            if kept := list(node.folder.glob("quarantine/*")):
+                raise Violation(f"a replica of {node.name} differed from the others: {kept}")
 
     def check_no_stray_key(self, client):
         for key, replies in self.clients.forbidden.items():

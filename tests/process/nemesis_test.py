@@ -134,6 +134,7 @@ class Run:
             self.storm()
             self.checks.settle()
             self.checks.check_data(self.fork())
+            self.checks.check_replicas()
             self.check_temporary_keyspaces()
             if "lose" in chosen:
                 self.disasters.lose(self.fork())
