@@ -35,7 +35,7 @@ _ostraka() {
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace alter') words='--alone-after --as --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --write' ;;
-    'shard') words='--help list merge move recover split transfer unpin' ;;
+    'shard') words='--help list merge move recover split transfer unpin verify' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
     'shard merge') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
@@ -43,6 +43,7 @@ _ostraka() {
     'shard transfer') words='--cacert --cert --endpoint --help --json --key --password --password-file --pin --shard --tls --to' ;;
     'shard unpin') words='--cacert --cert --endpoint --help --json --key --password --password-file --shard --tls' ;;
     'shard recover') words='--cacert --cert --dry-run --endpoint --force --help --json --key --password --password-file --shard --tls --yes' ;;
+    'shard verify') words='--cacert --cert --endpoint --help --json --key --keyspace --password --password-file --shard --tls' ;;
     'recover') words='--data-dir --engine --help --yes' ;;
     'get') words='--any --cacert --cert --consistency --db --endpoint --help --key --password --password-file --tls' ;;
     'put') words='--cacert --cert --db --endpoint --expire-ms --help --key --password --password-file --tls' ;;

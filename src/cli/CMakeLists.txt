@@ -46,6 +46,7 @@ ostraka_module(
     internal/restore_keyspaces.cc
     internal/shard_moves.cc
     internal/shard_recover.cc
+    internal/shard_verify.cc
     internal/socket.cc
     internal/stream_follower.cc
     internal/tls_flags.cc
@@ -98,6 +99,7 @@ ostraka_module(
     internal/restore_keyspaces.h
     internal/shard_moves.h
     internal/shard_recover.h
+    internal/shard_verify.h
     internal/socket.h
     internal/stream_follower.h
     internal/tls_flags.h

@@ -2,6 +2,7 @@
 #include "cli/commands.h"
 #include "cli/internal/admin_client.h"
 #include "cli/internal/placement_summary.h"
+#include "cli/internal/shard_verify.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -69,6 +70,7 @@ class StatusCommand final : public Command {
     print_table(status["nodes"], {"name", "role", "term", "commit", "applied", "lag", "lease",
                                   "disk", "version", "reachable", "redis", "http", "peer"});
     fmt::print("{}", summary);
+    fmt::print("{}", consistency_summary(status));
     return kExitOk;
   }
 

@@ -6,6 +6,7 @@
 #include "cli/internal/replication_flags.h"
 #include "cli/internal/shard_moves.h"
 #include "cli/internal/shard_recover.h"
+#include "cli/internal/shard_verify.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -256,10 +257,12 @@ class ShardCommand final : public Command {
     }
     moves_.declare(*app);
     recover_.declare(*app);
-    app->footer(std::string(kExitCodes) +
-                "Examples:\n  ostraka shard list\n  ostraka shard split 7\n"
-                "  ostraka shard move 7 --from n1 --to n4\n  ostraka shard transfer 7 --to n2\n"
-                "  ostraka shard unpin 7\n  ostraka shard recover --dry-run");
+    verify_.declare(*app);
+    app->footer(
+        std::string(kExitCodes) +
+        "Examples:\n  ostraka shard list\n  ostraka shard split 7\n"
+        "  ostraka shard move 7 --from n1 --to n4\n  ostraka shard transfer 7 --to n2\n"
+        "  ostraka shard unpin 7\n  ostraka shard recover --dry-run\n  ostraka shard verify");
     return app;
   }
   int run() override {
@@ -274,6 +277,9 @@ class ShardCommand final : public Command {
     }
     if (recover_.parsed()) {
       return recover_.run();
+    }
+    if (verify_.parsed()) {
+      return verify_.run();
     }
     if (merge_->parsed()) {
       return merge();
@@ -320,6 +326,7 @@ class ShardCommand final : public Command {
   std::string at_;
   ShardMoves moves_;
   ShardRecover recover_;
+  ShardVerify verify_;
   CLI::App* list_ = nullptr;
   CLI::App* split_ = nullptr;
   CLI::App* merge_ = nullptr;

@@ -71,6 +71,8 @@ class ServerCommand final : public Command {
                     "less below 2 GiB of memory)");
     app->add_option("--scrub-mb", flags_.scrub_mb,
                     "MiB of stored data read in a second to find damage; 0 = none (4)");
+    app->add_option("--verify-hours", flags_.verify_hours,
+                    "Hours between background consistency checks of a shard; 0 = none (24)");
     app->add_option("--copy-mb", flags_.copy_mb,
                     "MiB a second read for, and sent to, new copies of shards; 0 = no bound (32)");
     app->add_option("--raise-version-after", flags_.raise_version_after,

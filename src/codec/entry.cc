@@ -24,6 +24,7 @@ bool is_known_type(std::uint8_t type) {
     case EntryType::define_shard:
     case EntryType::split_shard:
     case EntryType::merge_shards:
+    case EntryType::consistency_check:
       return true;
   }
   return false;
@@ -32,7 +33,7 @@ bool is_known_type(std::uint8_t type) {
 bool may_carry(EntryType type, std::uint32_t commands) {
   const bool has_body = type == EntryType::raise_cluster_version ||
                         type == EntryType::define_shard || type == EntryType::split_shard ||
-                        type == EntryType::merge_shards;
+                        type == EntryType::merge_shards || type == EntryType::consistency_check;
   return type == EntryType::commands || commands == (has_body ? 1U : 0U);
 }
 

@@ -32,6 +32,9 @@ enum class EntryType : std::uint8_t {
   // A step of the merging of two neighbours: its only command is encode_merge(). Only in clusters
   // of version 3.
   merge_shards = 8,
+  // Every replica takes a snapshot to compute a checksum from: its only command is the identifier
+  // of the check, a varint. Only in clusters of version 4.
+  consistency_check = 9,
 };
 
 struct ShardSplit {

@@ -6,6 +6,7 @@ ostraka_module(
     internal/awaited_keys.cc
     internal/bit_operations.cc
     internal/bits.cc
+    internal/checksum_scan.cc
     internal/shard_state.cc
     internal/collection.cc
     internal/collection_operations.cc
@@ -88,6 +89,7 @@ ostraka_module(
     dump.cc
     state_machine.cc
   HEADERS
+    checksum.h
     key_count.h
     dump.h
     key_watcher.h
@@ -96,6 +98,7 @@ ostraka_module(
     unfinished.h
   INTERNAL_HEADERS
     internal/applier.h
+    internal/checksum_scan.h
     internal/awaited_keys.h
     internal/bit_operations.h
     internal/bits.h
@@ -170,6 +173,7 @@ ostraka_module(
     allocation_test.cc
     awaited_keys_test.cc
     bits_test.cc
+    checksum_test.cc
     key_count_test.cc
     key_changes_test.cc
     list_test.cc

@@ -31,7 +31,8 @@
 
 namespace ostraka::kv {
 
-class KeyWatcher;  // key_watcher.h
+class ChecksumListener;  // checksum.h
+class KeyWatcher;        // key_watcher.h
 
 // Bounds on sessions; part of the replicated semantics, so every replica has the same.
 struct SessionLimits {
@@ -71,6 +72,8 @@ struct StateMachineOptions {
   bool bridges_gaps = false;
   // Told which keys apply has changed; outlives the state machine. Null: nobody.
   KeyWatcher* watcher = nullptr;
+  // Gets a scan for each consistency check; outlives the state machine. Null: none is made.
+  ChecksumListener* checksums = nullptr;
   // The highest cluster version that this program knows. State and entries of a higher one stop it.
   model::ClusterVersion version_known = model::kClusterVersionNewest;
   // Monotonic. With it a step of a walk that is read ends after about two milliseconds and says

@@ -9,7 +9,10 @@ ostraka_module(
     internal/appointments.cc
     internal/admin_frame.cc
     internal/channel_frames.cc
+    internal/check_run.cc
+    internal/check_verdict.cc
     internal/clock_report.cc
+    internal/consistency_checks.cc
     internal/controller.cc
     internal/copy_answers.cc
     internal/copy_counts.cc
@@ -34,6 +37,7 @@ ostraka_module(
     internal/keyspace_view.cc
     internal/leaderless_metrics.cc
     internal/load_samples.cc
+    internal/local_checksums.cc
     internal/lost_lines.cc
     internal/lost_shards.cc
     internal/member_changes.cc
@@ -74,6 +78,7 @@ ostraka_module(
     survivor.cc
   HEADERS
     cluster.h
+    consistency.h
     environment.h
     node.h
     step_watch.h
@@ -85,7 +90,10 @@ ostraka_module(
     internal/appointments.h
     internal/admin_frame.h
     internal/channel_frames.h
+    internal/check_run.h
+    internal/check_verdict.h
     internal/clock_report.h
+    internal/consistency_checks.h
     internal/controller.h
     internal/copy_answers.h
     internal/copy_counts.h
@@ -113,6 +121,7 @@ ostraka_module(
     internal/leaderless_host.h
     internal/leaderless_metrics.h
     internal/load_samples.h
+    internal/local_checksums.h
     internal/lost_lines.h
     internal/lost_shards.h
     internal/member_changes.h
@@ -158,12 +167,14 @@ ostraka_module(
     appointed_test.cc
     bundles_test.cc
     channels_test.cc
+    check_verdict_test.cc
     client_sessions_test.cc
     clock_report_test.cc
     locking_transactions_test.cc
     one_round_test.cc
     cluster_test.cc
     commit_wait_test.cc
+    consistency_test.cc
     cutting_faults_test.cc
     cutting_test.cc
     directory_access_test.cc

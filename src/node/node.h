@@ -15,6 +15,7 @@
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "node/cluster.h"
+#include "node/consistency.h"
 #include "node/environment.h"
 #include "peer/transport.h"
 #include "router/cluster_router.h"
@@ -77,6 +78,7 @@ struct Options {
   wal::Options wal;
   router::RouterOptions router;
   leaderless::Options leaderless;
+  ConsistencyOptions consistency;
   // For handing over and draining, and of it for commands in flight. Shorter: more commands end as
   // unknown, and the others may have to elect. Longer: a node whose disk hangs ends later.
   base::Duration stop_limit = base::Duration::seconds(5);
@@ -105,6 +107,9 @@ class NodeListener {
   // What Replica::request_state_hash() asked for: every replica has the same hash at that entry.
   virtual void on_state_hash(model::ShardId /*shard*/, model::LogIndex /*index*/,
                              std::uint64_t /*hash*/) {}
+  // A consistency check that this node ran as the shard's leader has ended. `text`: its log line.
+  virtual void on_consistency_check(model::ShardId /*shard*/, CheckOutcome /*outcome*/,
+                                    const std::string& /*text*/) {}
 };
 
 class Node final {

@@ -5,6 +5,7 @@
 #include "base/inverse_test.h"
 #include "base/one_of_test.h"
 #include "node/internal/admin_frame.h"
+#include "node/internal/check_verdict.h"
 #include "node/internal/node_report.h"
 #include "node/internal/node_status.h"
 #include "node/internal/origin.h"
@@ -41,6 +42,12 @@ void status(base::ByteView input) {
                  "an object");
 }
 
+void checksum(base::ByteView input) {
+  if (const auto decoded = node::decode_checksum(input); decoded.has_value()) {
+    OSTRAKA_ASSERT(node::decode_checksum(node::encode_checksum(*decoded)) == decoded, "comes back");
+  }
+}
+
 void read_file(std::string contents) {
   sim_ports::SimDisk disk;
   const auto files = disk.open_process();
@@ -73,6 +80,6 @@ void file(base::ByteView input) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-  return base::testing::run_one_of(data, size,
-                                   {request, reply, join_reply, status, raw_file, file, report});
+  return base::testing::run_one_of(
+      data, size, {request, reply, join_reply, status, raw_file, file, report, checksum});
 }

@@ -1,5 +1,4 @@
-// Whole nodes on the simulated machine, for tests: started, crashed and started again on the disks
-// that they leave.
+// Whole nodes on the simulated machine, for tests: started, crashed and restarted on their disks.
 #pragma once
 
 #include "base/prng.h"
@@ -100,18 +99,19 @@ struct Machine : NodeListener {
     // The simulated disk is memory: to fill spare segments of 64 MiB would be most of a test.
     options.wal.segment_bytes = 256U << 10;
     options.wal.initial_segment_bytes = 64U << 10;
-    node =
-        std::make_unique<Node>(Environment{.executor = *executor,
-                                           .network = *network,
-                                           .files = *files,
-                                           .open_engine =
-                                               [](port::FileSystem& fs, port::Executor& reactor) {
-                                                 return engine_memory::open(fs, reactor, {});
-                                               },
-                                           .process = process,
-                                           .log = log,
-                                           .interpreter = interpreter.get()},
-                               std::move(options), *this);
+    const auto open_engine = [this](port::FileSystem& fs, port::Executor& reactor) {
+      auto opened = engine_memory::open(fs, reactor, {});
+      engine = opened.has_value() ? opened->get() : nullptr;
+      return opened;
+    };
+    node = std::make_unique<Node>(Environment{.executor = *executor,
+                                              .network = *network,
+                                              .files = *files,
+                                              .open_engine = open_engine,
+                                              .process = process,
+                                              .log = log,
+                                              .interpreter = interpreter.get()},
+                                  std::move(options), *this);
     return node->start();
   }
 
@@ -137,6 +137,7 @@ struct Machine : NodeListener {
   std::unique_ptr<sim_ports::SimNetwork> network;
   std::unique_ptr<port::FileSystem> files;
   std::unique_ptr<Node> node;
+  port::Engine* engine = nullptr;  // of the node
   bool ready = false;
   std::optional<base::Error> fatal;
 };

@@ -39,6 +39,16 @@ base::Status Replica::request_state_hash() {
   return impl_->intake().add_entry(codec::EntryType::state_hash, {}, {});
 }
 
+base::Status Replica::request_checksums(std::uint64_t check) {
+  OSTRAKA_TRY(impl_->check_writable({}, false));
+  if (cluster_version() < model::kClusterVersionVerification) {
+    return base::fail(base::ErrorCode::unsupported, "the shard is not at cluster version 4 yet");
+  }
+  std::string body;
+  base::Writer(body).varint(check);
+  return impl_->intake().add_entry(codec::EntryType::consistency_check, {}, body);
+}
+
 base::Status Replica::raise_cluster_version(model::ClusterVersion version) {
   OSTRAKA_TRY(impl_->check_writable({}, false));
   return impl_->intake().raise_cluster_version(version);
@@ -129,6 +139,8 @@ bool Replica::reload_state() { return impl_->reload_state(); }
 void Replica::set_space(Space space) { impl_->set_space(space); }
 
 void Replica::set_damaged(bool damaged) { impl_->set_damaged(damaged); }
+
+void Replica::set_diverged(bool diverged) { impl_->set_diverged(diverged); }
 
 void Replica::set_write_stalled(bool stalled) { impl_->set_write_stalled(stalled); }
 

@@ -203,6 +203,8 @@ class Replica final {
   bool kill_script();
   // Every replica hashes its state at the index of the entry and tells its host.
   [[nodiscard]] base::Status request_state_hash();
+  // Proposes a consistency check (kv/checksum.h). Errors: as above; unsupported below version 4.
+  [[nodiscard]] base::Status request_checksums(std::uint64_t check);
   // Puts the entry into the log from which on the cluster is at `version`. Only when every member
   // knows it: the others stop at the entry.
   [[nodiscard]] base::Status raise_cluster_version(model::ClusterVersion version);
@@ -261,6 +263,10 @@ class Replica final {
   // Meanwhile this node does not lead when another can, and answers from its own copy only what
   // nobody else can.
   void set_damaged(bool damaged);
+  // The state differs from that of the other replicas. While true, nothing is applied, reads and
+  // writes are refused, and leadership is handed over; the replica still stores entries and votes.
+  // Not from within apply.
+  void set_diverged(bool diverged);
   // Engine back-pressure: refuse proposals with busy while true.
   void set_write_stalled(bool stalled);
   // A replica that sleeps (Options::sleep_after) hears of lost nodes by the store alone. Whether it

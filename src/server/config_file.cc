@@ -110,6 +110,7 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.number("cache-mb", out.cache_mb);
   table.number("client-memory-mb", out.client_memory_mb);
   table.number("scrub-mb", out.scrub_mb);
+  table.number("verify-hours", out.verify_hours);
   table.number("copy-mb", out.copy_mb);
   table.text_or_number("raise-version-after", out.raise_version_after);
   table.text("label", out.label);

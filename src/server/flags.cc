@@ -212,6 +212,14 @@ base::Status settle_amounts(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.client_memory_bytes,
                  mebibytes("client-memory-mb", flags.client_memory_mb, 256, 1 << 20));
   OSTRAKA_ASSIGN(out.scrub_bytes, mebibytes("scrub-mb", flags.scrub_mb, 0, 1 << 10));
+  if (flags.verify_hours.has_value()) {
+    constexpr std::int64_t kHoursMax = 8760;
+    if (*flags.verify_hours < 0 || *flags.verify_hours > kHoursMax) {
+      return std::unexpected(
+          bad(fmt::format("--verify-hours {}: from 0 to {}", *flags.verify_hours, kHoursMax)));
+    }
+    out.verify_interval = base::Duration::seconds(*flags.verify_hours * 3600);
+  }
   OSTRAKA_ASSIGN(out.copy_bytes, mebibytes("copy-mb", flags.copy_mb, 0, 1 << 14));
   OSTRAKA_ASSIGN(out.raise_version_after, parse_patience(flags.raise_version_after.value_or("60")));
   if (flags.clock_offset_ms.has_value()) {
@@ -284,6 +292,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.cache_mb, given.cache_mb);
   take(out.client_memory_mb, given.client_memory_mb);
   take(out.scrub_mb, given.scrub_mb);
+  take(out.verify_hours, given.verify_hours);
   take(out.copy_mb, given.copy_mb);
   take(out.raise_version_after, given.raise_version_after);
   take(out.label, given.label);
@@ -315,6 +324,7 @@ base::Result<Settings> settle(const Flags& flags) {
                .cache_bytes = {},
                .client_memory_bytes = {},
                .scrub_bytes = {},
+               .verify_interval = {},
                .copy_bytes = {},
                .raise_version_after = {},
                .labels = {},

@@ -48,6 +48,7 @@ struct Flags {
   std::optional<std::int64_t> cache_mb = {};
   std::optional<std::int64_t> client_memory_mb = {};
   std::optional<std::int64_t> scrub_mb = {};
+  std::optional<std::int64_t> verify_hours = {};
   std::optional<std::int64_t> copy_mb = {};
   std::optional<std::string> raise_version_after = {};  // minutes, or never
   std::optional<std::string> label = {};                // LABEL=VALUE,…
@@ -103,6 +104,8 @@ struct Settings {
   std::optional<std::size_t> client_memory_bytes;  // for half-done work; absent = the default
   // Stored data that is read in a second to find damage; absent = the default, 0 = none.
   std::optional<std::size_t> scrub_bytes;
+  // Between background consistency checks of a shard; absent = the default, zero = none.
+  std::optional<base::Duration> verify_interval;
   // Sent in a second to new copies of shards; absent = the default, 0 = no bound.
   std::optional<std::size_t> copy_bytes;
   std::optional<base::Duration> raise_version_after;  // absent = never

@@ -68,6 +68,8 @@ TEST(Flags, TheCacheIsGivenInMebibytesAndHasADefault) {
   EXPECT_NE(refusal({.label = "capacity=big"}).find("must be a number"), std::string::npos);
   EXPECT_EQ(settle({.copy_mb = 3})->copy_bytes, 3U << 20U);
   EXPECT_EQ(settle({.scrub_mb = 0})->scrub_bytes, 0U);
+  EXPECT_EQ(settle({.verify_hours = 2})->verify_interval, base::Duration::seconds(7200));
+  EXPECT_NE(refusal({.verify_hours = -1}).find("--verify-hours -1: from 0"), std::string::npos);
 }
 
 TEST(Flags, TheMemoryOfClientsHoldsAtLeastOneOfThem) {

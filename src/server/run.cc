@@ -280,6 +280,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.state.cache_bytes = sizes.cache_bytes;
   out.store.scrub_bytes_per_second =
       settings.scrub_bytes.value_or(out.store.scrub_bytes_per_second);
+  out.consistency.interval = settings.verify_interval.value_or(out.consistency.interval);
   out.store.copy_bytes_per_second = settings.copy_bytes.value_or(out.store.copy_bytes_per_second);
   return out;
 }

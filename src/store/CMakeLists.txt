@@ -2,13 +2,14 @@ ostraka_module(
   NAME store
   LAYER 3c
   SOURCES internal/acquaintances.cc internal/checkpointer.cc internal/deletions.cc internal/log_rest.cc
-          internal/recovery.cc internal/repair.cc internal/rollback.cc internal/scrubber.cc internal/silence.cc
+          internal/quarantine.cc internal/recovery.cc internal/repair.cc internal/rollback.cc
+          internal/scrubber.cc internal/silence.cc
           internal/snapshot_bounds.cc internal/staged_snapshot.cc
           internal/snapshot_frame.cc internal/snapshot_receiver.cc internal/snapshot_sender.cc
           internal/store_impl.cc internal/successions.cc internal/wake_queue.cc salvage.cc store.cc
-  HEADERS salvage.h shared_bytes.h store.h
+  HEADERS integrity_status.h salvage.h shared_bytes.h store.h
   INTERNAL_HEADERS internal/acquaintances.h internal/budgets.h internal/checkpointer.h
-                   internal/context.h
+                   internal/context.h internal/quarantine.h
                    internal/deletions.h internal/log_rest.h internal/peer_link.h internal/recovery.h internal/repair.h
                    internal/scrubber.h internal/shard_walk.h internal/silence.h internal/snapshot_frame.h
                    internal/snapshot_bounds.h internal/snapshot_receiver.h

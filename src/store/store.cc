@@ -47,6 +47,15 @@ void Store::succeed(model::ShardId shard, model::ShardId successor, const model:
   impl_->successions().begin(shard, successor, alone, std::move(on_done));
 }
 
+base::Status Store::quarantine(model::ShardId shard, model::LogIndex checked_at,
+                               const std::string& reason) {
+  return impl_->quarantine(shard, checked_at, reason);
+}
+
+bool Store::is_diverged(model::ShardId shard) const { return impl_->is_diverged(shard); }
+
+QuarantineStatus Store::quarantine_status() const { return impl_->quarantine_status(); }
+
 bool Store::is_deleting() const { return impl_->is_deleting(); }
 
 void Store::set_deaf(bool deaf) { impl_->set_deaf(deaf); }

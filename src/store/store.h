@@ -28,6 +28,7 @@
 #include "replica/listener.h"
 #include "replica/options.h"
 #include "replica/replica.h"
+#include "store/integrity_status.h"
 #include "store/shared_bytes.h"
 
 #include <cstdint>
@@ -163,14 +164,6 @@ class StoreListener {
   }
 };
 
-// What reading all stored data in the background has come to.
-struct ScrubStatus {
-  std::uint64_t bytes = 0;       // read since the start
-  std::uint64_t passes = 0;      // that reached the end
-  std::uint64_t pass_bytes = 0;  // of the one that is under way
-  std::uint64_t damages = 0;     // found
-};
-
 // What a node is to this one that says who it is.
 enum class Standing : std::uint8_t {
   member,      // or may be one, by all that is known here
@@ -246,6 +239,12 @@ class Store final {
   // Errors: not_found, busy (nothing has changed); corruption, format_unknown (it stays closed).
   void succeed(model::ShardId shard, model::ShardId successor, const model::Member& alone,
                std::move_only_function<void(base::Status)> on_done);
+  // A consistency check at `checked_at` found this replica diverged: it stops serving, its data is
+  // saved, and it is rebuilt. Errors: not_found (the checked data is gone), busy (try again).
+  [[nodiscard]] base::Status quarantine(model::ShardId shard, model::LogIndex checked_at,
+                                        const std::string& reason);
+  [[nodiscard]] bool is_diverged(model::ShardId shard) const;
+  [[nodiscard]] QuarantineStatus quarantine_status() const;
   // Deaf pieces take part in nothing. All: those of a node that comes back may have been given up.
   void set_deaf(bool deaf);
   void set_deaf(std::vector<model::ShardId> sorted);  // besides: these, which move to other nodes

@@ -5,6 +5,7 @@
 #include "codec/configuration.h"
 #include "codec/directory.h"
 #include "codec/result_value.h"
+#include "kv/internal/checksum_scan.h"
 #include "kv/internal/merge.h"
 #include "kv/internal/split.h"
 #include "kv/internal/state_hash.h"
@@ -138,9 +139,13 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
       break;
     case codec::EntryType::advance_time:
     case codec::EntryType::state_hash:
+    case codec::EntryType::consistency_check:
       break;
   }
   note_applied(entry);
+  if (header.type == codec::EntryType::consistency_check) [[unlikely]] {
+    return begin_check(reader, entry.meta.index);
+  }
   return header.type == codec::EntryType::state_hash ? tell_hash(entry.meta.index, listener)
                                                      : base::Status();
 }
@@ -245,6 +250,30 @@ base::Status Applier::tell_hash(model::LogIndex index, ApplyListener& listener) 
   }
   OSTRAKA_ASSIGN(const std::uint64_t hash, hash_state(state_, sessions_));
   listener.on_state_hash(index, hash);
+  return {};
+}
+
+base::Status Applier::begin_check(codec::EntryReader& reader, model::LogIndex index) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  base::Reader in(body);
+  const std::uint64_t check = in.varint();
+  if (!present || !in.finished()) {
+    return base::fail(base::ErrorCode::malformed, "log entry: consistency check");
+  }
+  ChecksumListener* const listener = state_.options.checksums;
+  if (listener == nullptr) {
+    return {};
+  }
+  const base::Status written = state_.write();
+  if (written.has_value()) {
+    listener->on_check_entry(state_.shard, index, check, begin_checksum(state_, sessions_));
+  } else if (written.error().code == base::ErrorCode::busy) {
+    // A stalled engine costs this replica the check; it must not hold up the log.
+    listener->on_check_entry(state_.shard, index, check, std::unexpected(written.error()));
+  } else {
+    return written;
+  }
   return {};
 }
 

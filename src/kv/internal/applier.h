@@ -71,6 +71,7 @@ class Applier {
   // Hands what waits to the engine when it is more than its bound.
   [[nodiscard]] base::Status make_room();
   [[nodiscard]] base::Status tell_hash(model::LogIndex index, ApplyListener& listener);
+  [[nodiscard]] base::Status begin_check(codec::EntryReader& reader, model::LogIndex index);
   void deliver(ApplyListener& listener);
   void drop();
 

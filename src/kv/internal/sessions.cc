@@ -21,8 +21,6 @@ struct RecordHeader {
   std::uint64_t floor = 0;
   std::uint32_t replies = 0;
 };
-// version, active_ms, floor, replies
-constexpr std::size_t kHeaderBytes = 1 + 8 + 8 + 4;
 
 base::Result<RecordHeader> read_header(base::Reader& in) {
   const std::uint8_t version = in.u8();
@@ -162,7 +160,7 @@ void Sessions::end(std::map<model::SessionId, SessionHead>::iterator session) {
 void Sessions::open_record(std::string& arena) {
   record_offset_ = arena.size();
   record_replies_ = 0;
-  arena.append(kHeaderBytes, '\0');
+  arena.append(kSessionHeaderBytes, '\0');
 }
 
 void Sessions::add_reply(std::string& arena, base::ByteView reply) {
@@ -185,7 +183,7 @@ void Sessions::close_record(model::SessionId id, SessionHead& head, std::uint64_
   header.i64(head.active_ms);
   header.u64(head.floor);
   header.u32(record_replies_);
-  OSTRAKA_ASSERT(key_.size() == kHeaderBytes, "the header has a fixed size");
+  OSTRAKA_ASSERT(key_.size() == kSessionHeaderBytes, "the header has a fixed size");
   std::memcpy(arena.data() + record_offset_, key_.data(), key_.size());
   const base::ByteView record = base::ByteView(arena).substr(record_offset_);
   if (record_replies_ == 0) {

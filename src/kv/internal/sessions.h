@@ -23,6 +23,9 @@
 
 namespace ostraka::kv {
 
+// Of a session record, before its replies: version, active_ms, floor, number of replies.
+inline constexpr std::size_t kSessionHeaderBytes = 1 + 8 + 8 + 4;
+
 struct SessionHead {
   std::uint64_t last = 0;      // serial of the last command applied
   std::uint64_t floor = 0;     // replies up to here are forgotten

@@ -81,6 +81,15 @@ void Admin::ask_copies(model::NodeId node, std::string body, OnReply on_reply) {
           std::move(on_reply));
 }
 
+void Admin::ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply) {
+  AdminRequest request{.op = op, .name = std::move(body)};
+  if (node == parts_.self) {
+    run_here(request, std::move(on_reply));
+  } else {
+    send_to(node, std::move(request), kChangeLimit, std::move(on_reply));
+  }
+}
+
 void Admin::send_to(model::NodeId node, AdminRequest request, base::Duration limit,
                     OnReply on_reply) {
   if (waiting_.size() >= kWaitingMax) {
@@ -163,6 +172,10 @@ void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
     step(request, std::move(on_reply));
     return;
   }
+  if ((request.op == AdminOp::checksum || request.op == AdminOp::verify) && on_check_) {
+    on_reply(on_check_(request.op, request.name));
+    return;
+  }
   if (request.op == AdminOp::copies && on_copies_) {
     on_copies_(request.name, std::move(on_reply));
     return;
@@ -191,6 +204,8 @@ void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
     case AdminOp::greet:
     case AdminOp::shard_step:
     case AdminOp::copies:
+    case AdminOp::checksum:
+    case AdminOp::verify:
       on_reply(base::fail(base::ErrorCode::unsupported));
       break;
   }

@@ -59,6 +59,10 @@ class Admin {
   void set_copies(std::move_only_function<void(const std::string& body, OnReply)> on_copies) {
     on_copies_ = std::move(on_copies);
   }
+  // AdminOp::checksum or AdminOp::verify, at any node, this one included.
+  void ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply);
+  using OnCheck = std::move_only_function<base::Result<std::string>(AdminOp, const std::string&)>;
+  void set_checks(OnCheck on_check) { on_check_ = std::move(on_check); }
   void set_need(MemberChanges::Need need) { changes_.set_need(std::move(need)); }
   // Who answers AdminOp::keyspaces where the home shard is led.
   void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }
@@ -109,6 +113,7 @@ class Admin {
   LocalStatus local_status_;
   OnKeyspaces on_keyspaces_;
   std::move_only_function<void(const std::string& body, OnReply)> on_copies_;
+  OnCheck on_check_;
   MemberChanges changes_;
   MergeSteps merges_;
   std::map<std::uint64_t, Waiting> waiting_;

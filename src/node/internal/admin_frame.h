@@ -25,6 +25,8 @@ enum class AdminOp : std::uint8_t {
   keyspaces = 9,       // of keyspaces, shards and nodes: `address` says what, `name` is JSON
   shard_step = 10,     // `name` is a ShardStep; done by the shard's leader that is asked
   copies = 11,         // of shards that nobody leads: `name` is JSON (shard_recovery.h)
+  checksum = 12,       // a consistency check polls a replica or tells its verdict: `name` is JSON
+  verify = 13,         // starts or follows a consistency check at its coordinator: `name` is JSON
 };
 
 // The error of a greeting that ends the asker's membership for good.

@@ -157,6 +157,11 @@ void add_routes(gateway::http::Server& server, NodeContext& node, Reporting& rep
                  });
   }
   add_keyspace_routes(server, node);
+  server.route("POST", "/admin/shard/verify", [&node](const Request& request, Responder responder) {
+    if (may_administer(node, request, responder)) {
+      node.parts.checks->verify(std::string(request.body), replying(std::move(responder)));
+    }
+  });
 }
 
 }  // namespace ostraka::node

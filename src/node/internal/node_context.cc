@@ -17,12 +17,14 @@ void Machinery::destroy() {
   channel_frames.reset();
   script_counts.reset();
   keys.reset();
+  checks.reset();
   admin.reset();
   if (store != nullptr) {
     store->set_sessions(nullptr);
   }
   distribution.reset();
   store.reset();
+  checksums.reset();
   key_news.reset();
   scripts.reset();
   transport.reset();

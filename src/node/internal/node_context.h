@@ -12,6 +12,7 @@
 #include "kv/key_count.h"
 #include "node/internal/admin.h"
 #include "node/internal/channel_frames.h"
+#include "node/internal/consistency_checks.h"
 #include "node/internal/copy_counts.h"
 #include "node/internal/copy_frames.h"
 #include "node/internal/distribution.h"
@@ -50,9 +51,11 @@ struct Machinery {
   gateway::resp::Channels channels;
   gateway::resp::Tracking tracking;
   std::unique_ptr<gateway::resp::KeyNews> key_news;
+  std::unique_ptr<LocalChecksums> checksums;
   std::unique_ptr<store::Store> store;
   std::unique_ptr<Distribution> distribution;
   std::unique_ptr<Admin> admin;
+  std::unique_ptr<ConsistencyChecks> checks;
   std::unique_ptr<kv::KeyCounter> keys;
   std::unique_ptr<kv::KeyCounter> script_counts;
   std::unique_ptr<VersionRaise> version;

@@ -299,6 +299,9 @@ void Node::Impl::watch_keys() {
           },
       .database = database});
   context_.options.state.watcher = parts.key_news.get();
+  parts.checksums =
+      std::make_unique<LocalChecksums>(context_.environment.executor, context_.options.consistency);
+  context_.options.state.checksums = parts.checksums.get();
 }
 
 void Node::Impl::build_parts() {
@@ -378,6 +381,17 @@ void Node::Impl::open_frames() {
       std::make_unique<ChannelFrames>(executor, *parts.transport, parts.channels, has_collections);
   parts.copy_frames = std::make_unique<CopyFrames>(executor, *parts.transport, parts.tracking,
                                                    has_collections, context_.prng.next());
+  parts.checks = std::make_unique<ConsistencyChecks>(
+      ConsistencyChecks::Parts{.executor = executor,
+                               .store = *parts.store,
+                               .admin = *parts.admin,
+                               .reports = parts.distribution->reports(),
+                               .checksums = *parts.checksums,
+                               .log = context_.environment.log,
+                               .listener = context_.listener,
+                               .self = context_.identity.node,
+                               .seed = context_.options.seed,
+                               .options = context_.options.consistency});
 }
 
 void Node::Impl::count_keys() {

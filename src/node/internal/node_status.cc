@@ -321,6 +321,11 @@ std::string local_status_json(const NodeFacts& facts) {
     out["damage"] = damage.has_value() ? Json(damage->context) : Json(nullptr);
     out["scrub_passes"] = facts.store->scrub.passes;
     out["scrub_progress"] = scrub_progress(*facts.store);
+    out["consistency"] = facts.consistency.state;
+    if (!facts.consistency.detail.empty()) {
+      out["consistency_detail"] = facts.consistency.detail;
+    }
+    out["quarantined"] = facts.consistency.quarantined;
   }
   out["version"] = facts.version;
   out["cluster_version"] = facts.cluster_version.value();

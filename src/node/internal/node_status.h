@@ -20,6 +20,13 @@
 
 namespace ostraka::node {
 
+// What consistency checks have found about this node's replicas.
+struct ConsistencyFacts {
+  std::string state = "ok";  // or "mismatch" (no majority), "diverged" (being rebuilt)
+  std::string detail = {};   // one line per shard
+  std::uint64_t quarantined = 0;
+};
+
 // A sample of everything; pointers are null while the part does not exist.
 struct NodeFacts {
   std::string name;
@@ -38,6 +45,7 @@ struct NodeFacts {
   std::optional<replica::Status> replica;  // of the home shard
   std::optional<CopyCounts> counts;        // of all copies that are or were here
   std::optional<store::StoreStatus> store;
+  ConsistencyFacts consistency;
   std::optional<port::LogStoreStats> log;
   std::optional<router::RouterStatus> router;
   const gateway::resp::Statistics* redis = nullptr;

@@ -180,6 +180,7 @@ NodeFacts Reporting::node_facts() const {
   }
   facts.waiting_for = whom_it_waits_for();
   facts.store = parts.store->status();
+  facts.consistency = parts.checks->facts();
   facts.log = parts.log->stats();
   facts.router = parts.router()->status();
   facts.peers = parts.transport->status();
@@ -218,6 +219,9 @@ void Reporting::append_metrics(base::MetricsText& out) const {
   add_metrics(facts, out);
   if (Distribution* const distribution = node_.parts.distribution.get()) {
     add_leaderless_metrics(distribution->leaderless().status(), distribution->router().map(), out);
+  }
+  if (node_.parts.checks != nullptr) {
+    node_.parts.checks->append_metrics(out);
   }
   node_.environment.process.append_metrics(out);
 }

@@ -110,6 +110,7 @@ void Stopping::close() {
 void Stopping::stop_parts() {
   Machinery& parts = node_.parts;
   parts.http->stop();
+  parts.checks->stop();
   parts.admin->stop();
   parts.distribution->stop();
   parts.router()->stop();

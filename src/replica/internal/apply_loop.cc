@@ -53,8 +53,25 @@ void ApplyLoop::set_disk_full(bool full) {
   }
 }
 
+void ApplyLoop::hold(bool held) {
+  OSTRAKA_ASSERT(!applying_, "apply is not stopped in the middle of a batch");
+  released_ = held_ && !held;
+  held_ = held;
+  reading_ = false;
+  ++read_epoch_;
+  run_later_.post();
+}
+
 void ApplyLoop::run() {
-  if (paused_ || suspended_ || reading_ || error_.has_value()) {
+  if (paused() || suspended_ || reading_ || error_.has_value()) {
+    return;
+  }
+  // A rebuilt state skips entries. If no further entry follows, the protocol would go on believing
+  // that they are unapplied, and might never campaign.
+  if (released_ && env_.state_machine.applied() <= target_) {
+    released_ = false;
+    run_later_.post();
+    env_.observer.on_applied(env_.state_machine.applied());
     return;
   }
   const model::LogIndex first = env_.state_machine.applied().next();

@@ -62,9 +62,12 @@ class ApplyLoop {
   void resume();
   // An engine cannot reopen on a full disk, so its I/O errors are tolerated for as long.
   void set_disk_full(bool full);
+  // Stops applying for a diverged replica. Unlike pause() it outlasts reloads of the state.
+  void hold(bool held);
+  [[nodiscard]] bool held() const { return held_; }
   // Inside StateMachine::apply now.
   [[nodiscard]] bool applying() const { return applying_; }
-  [[nodiscard]] bool paused() const { return paused_; }
+  [[nodiscard]] bool paused() const { return paused_ || held_; }
   [[nodiscard]] const std::optional<base::Error>& error() const { return error_; }
 
  private:
@@ -78,6 +81,8 @@ class ApplyLoop {
   Environment env_;
   model::LogIndex target_;
   std::vector<port::LogEntry> batch_;
+  bool held_ = false;
+  bool released_ = false;  // a hold has ended, and the observer does not know the new index yet
   bool paused_ = false;
   bool applying_ = false;
   bool reading_ = false;

@@ -32,7 +32,8 @@ bool must_not_be_lost(base::ByteView entry) {
   const base::Result<codec::EntryHeader> header = reader.header();
   if (!header.has_value() || header->type != codec::EntryType::commands) {
     return !header.has_value() || (header->type != codec::EntryType::register_session &&
-                                   header->type != codec::EntryType::advance_time);
+                                   header->type != codec::EntryType::advance_time &&
+                                   header->type != codec::EntryType::consistency_check);
   }
   for (base::ByteView command;;) {
     const base::Result<bool> more = reader.next(command);

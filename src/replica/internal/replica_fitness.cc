@@ -91,7 +91,7 @@ void Replica::Impl::probe_log() {
 
 void Replica::Impl::settle_fitness() {
   const Fitness now{.slow = health_.slow,
-                    .damaged = health_.damage.has_value(),
+                    .damaged = health_.damage.has_value() || apply_loop_.held(),
                     .lacks_shard = lacks_shard(),
                     .heir = {}};
   if (now.slow == health_.told.slow && now.damaged == health_.told.damaged &&
@@ -184,6 +184,21 @@ void Replica::Impl::set_damaged(bool damaged) {
     health_.damage.reset();
   } else if (!health_.damage.has_value()) {
     health_.damage = base::Error{base::ErrorCode::corruption, {}};
+  }
+  look_soon();
+}
+
+// Apply stops too: results computed from the wrong state must not reach clients, and a split or
+// merge must not pass that state on to another shard.
+void Replica::Impl::set_diverged(bool diverged) {
+  if (diverged) {
+    write_out();
+    wake({});
+  }
+  apply_loop_.hold(diverged);
+  if (diverged) {
+    stale_reads_.fail_all(base::ErrorCode::not_leader);
+    reads_.fail_all(base::ErrorCode::not_leader);
   }
   look_soon();
 }

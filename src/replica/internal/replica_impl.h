@@ -64,6 +64,7 @@ class Replica::Impl final : public Driver,
   [[nodiscard]] bool reload_state();
   void set_space(Space space);
   void set_damaged(bool damaged);
+  void set_diverged(bool diverged);
   void set_write_stalled(bool stalled) { flags_.write_stalled = stalled; }
   [[nodiscard]] Status status() const;
   [[nodiscard]] bool asleep() const { return flags_.asleep; }

@@ -70,6 +70,12 @@ void Replica::Impl::read(Read& read) {
     read.complete(base::fail(flags_.stopped ? base::ErrorCode::shutting_down : error_->code));
     return;
   }
+  if (apply_loop_.held()) [[unlikely]] {  // diverged
+    const bool knows_other = !leads() && !leader().is_none();
+    read.complete(
+        base::fail(knows_other ? base::ErrorCode::not_leader : base::ErrorCode::no_leader));
+    return;
+  }
   if (flags_.asleep && read.kind != ReadKind::stale) {
     if (codec::is_script_stop(read.command.view()) || !sleeps_through_read()) {
       wake({});

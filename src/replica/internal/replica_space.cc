@@ -34,7 +34,7 @@ base::Status Replica::Impl::check_writable(std::span<const base::ByteView> comma
     code = error_->code;
   } else if (!leads()) {
     code = leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
-  } else if (!work_.is_ready()) {
+  } else if (!work_.is_ready() || apply_loop_.held()) {
     code = base::ErrorCode::no_leader;  // a moment later there is one
   } else if ((flags_.disk_full || work_.is_quorum_full()) &&
              !(into_reserve && has_reserve() &&

@@ -28,6 +28,8 @@ class Context {
   // Stored data was found damaged; until all of it is replaced is_damaged() is true.
   virtual void on_damage(const base::Error& damage) = 0;
   [[nodiscard]] virtual bool is_damaged() const = 0;
+  // The replica failed a consistency check and is not rebuilt yet.
+  [[nodiscard]] virtual bool is_diverged(model::ShardId shard) const = 0;
   // Entries of the log were found damaged: a checkpoint lets go of them.
   virtual void on_log_damage(const base::Error& damage) = 0;
   // All that the engine held was replaced by the state at `index`, beneath the replica.

@@ -227,7 +227,8 @@ void SnapshotSender::start(const Wanted& wanted) {
   // engine of the store must hold what is announced; after a reopening it may not, whatever the
   // replica remembers.
   if (term != wanted.term || replica->write_out() != state.applied() ||
-      state.applied() < wanted.request.at_least || state.configuration() == nullptr ||
+      context_.is_diverged(wanted.shard) || state.applied() < wanted.request.at_least ||
+      state.configuration() == nullptr ||
       (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
       (state.bounds().has_value() && !has(*members, wanted.request.to)) ||
       !engine_holds(context_, wanted.shard, state)) {

@@ -70,6 +70,7 @@ base::Status Store::Impl::start() {
   OSTRAKA_TRY(files.remove_tree(options_.snapshot_folder));
   OSTRAKA_TRY(files.make_directory(options_.snapshot_folder));
   OSTRAKA_TRY(files.sync_directory("."));
+  OSTRAKA_TRY(quarantine_.start());
   checkpointer_.start();
   scrubber_.start();
   return {};
@@ -320,6 +321,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   opened.set_sessions(sessions_);
   opened.start();
   opened.set_space(checkpointer_.space());
+  quarantine_.on_opened(shard);
   if (opened.asleep()) {
     wake_queue_.add(shard, {});
   }
@@ -345,6 +347,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   rollback_.on_closed(shard);
   sender_.forget(shard);
   receiver_.forget(shard);
+  quarantine_.on_closed(shard);
   closed->stop();
   if (listener_ != nullptr) {
     listener_->on_closed(*closed);
@@ -360,6 +363,7 @@ void Store::Impl::stop() {
   repair_.stop();
   rollback_.stop();
   scrubber_.stop();
+  quarantine_.stop();
   silence_.stop();
   wake_queue_.stop();
   leases_.stop();
@@ -406,7 +410,10 @@ bool Store::Impl::on_frame(model::NodeId from, peer::FrameType type, model::Shar
                            base::ByteView body) {
   if (type == peer::FrameType::snapshot_chunk) {
     const base::Result<SnapshotChunk> chunk = decode_snapshot_chunk(body);
-    if (chunk.has_value() && !is_going(shard)) {
+    // A damaged engine cannot be exported, and its repair must not wait for that.
+    const bool is_unsaved =
+        is_diverged(shard) && !quarantine_.awaits_snapshot(shard) && !is_damaged();
+    if (chunk.has_value() && !is_going(shard) && !is_unsaved) {
       receiver_.on_chunk(from, shard, *chunk);
     }
     return true;
@@ -449,6 +456,7 @@ replica::Replica* Store::Impl::find(model::ShardId shard) {
 }
 
 void Store::Impl::on_installed(model::ShardId shard, model::LogIndex index) {
+  quarantine_.on_replaced(shard, index);
   checkpointer_.set_flushed(shard, index);
   repair_.end();  // a damaged engine was replaced as a whole
 }
@@ -460,8 +468,16 @@ void Store::Impl::on_install_waits(model::ShardId shard, const base::Error& reas
 }
 
 void Store::Impl::on_replaced(model::ShardId shard, model::LogIndex index) {
+  quarantine_.on_replaced(shard, index);
   checkpointer_.on_replaced(shard, index);
   repair_.end();
+}
+
+base::Status Store::Impl::quarantine(model::ShardId shard, model::LogIndex checked_at,
+                                     const std::string& reason) {
+  OSTRAKA_TRY(quarantine_.begin(shard, checked_at, reason));
+  sender_.forget(shard);  // snapshots on their way out hold the diverged state
+  return {};
 }
 
 void Store::Impl::on_log_damage(const base::Error& damage) {

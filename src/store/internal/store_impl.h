@@ -10,6 +10,7 @@
 #include "store/internal/context.h"
 #include "store/internal/deletions.h"
 #include "store/internal/peer_link.h"
+#include "store/internal/quarantine.h"
 #include "store/internal/recovery.h"
 #include "store/internal/repair.h"
 #include "store/internal/rollback.h"
@@ -60,6 +61,9 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] WakeQueue& wake_queue() { return wake_queue_; }
   [[nodiscard]] Checkpointer& checkpointer() { return checkpointer_; }
   [[nodiscard]] Successions& successions() { return successions_; }
+  [[nodiscard]] base::Status quarantine(model::ShardId shard, model::LogIndex checked_at,
+                                        const std::string& reason);
+  [[nodiscard]] QuarantineStatus quarantine_status() const { return quarantine_.status(); }
   [[nodiscard]] base::Budget& record_budget() { return budgets_.records; }
   [[nodiscard]] bool is_deleting() const {
     return deletions_.any() || rollback_.defers_any_deletion();
@@ -83,6 +87,9 @@ class Store::Impl final : public Context, public replica::Host {
   void on_installed(model::ShardId shard, model::LogIndex index) override;
   void on_damage(const base::Error& damage) override { repair_.begin(damage); }
   [[nodiscard]] bool is_damaged() const override { return repair_.active(); }
+  [[nodiscard]] bool is_diverged(model::ShardId shard) const override {
+    return quarantine_.is_diverged(shard);
+  }
   void on_log_damage(const base::Error& damage) override;
   void on_replaced(model::ShardId shard, model::LogIndex index) override;
   [[nodiscard]] std::unique_ptr<replica::Replica> close(model::ShardId shard) override;
@@ -94,8 +101,11 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool has_frozen(model::ShardId right, model::LogIndex frozen_at) override;
   [[nodiscard]] bool wants_snapshot(model::ShardId shard) const override {
     const auto waits = waiting_.find(shard);
-    return (waits != waiting_.end() && waits->second.asked_at != base::Instant()) ||
-           rollback_.wants_snapshot(shard);
+    const bool waits_for_merge =
+        waits != waiting_.end() && waits->second.asked_at != base::Instant();
+    // A diverged replica must save its data first.
+    return is_diverged(shard) ? quarantine_.awaits_snapshot(shard)
+                              : waits_for_merge || rollback_.wants_snapshot(shard);
   }
   [[nodiscard]] bool awaits_child() const override { return !born_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
@@ -155,6 +165,7 @@ class Store::Impl final : public Context, public replica::Host {
   Checkpointer checkpointer_;
   Repair repair_;
   Scrubber scrubber_;
+  Quarantine quarantine_{*this};
   Deletions deletions_;
   Rollback rollback_;
   Successions successions_;

@@ -1,0 +1,36 @@
+// What a store reports about scrubbing and about diverged replicas. Values only.
+#pragma once
+
+#include "model/ids.h"
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ostraka::store {
+
+// What reading all stored data in the background has come to.
+struct ScrubStatus {
+  std::uint64_t bytes = 0;       // read since the start
+  std::uint64_t passes = 0;      // that reached the end
+  std::uint64_t pass_bytes = 0;  // of the one that is under way
+  std::uint64_t damages = 0;     // found
+};
+
+// Inside the data directory. The store never deletes anything in it but its own marker files.
+inline constexpr const char* kQuarantineFolder = "quarantine";
+
+// A replica that is out of service until it has been rebuilt.
+struct DivergedReplica {
+  model::ShardId shard;
+  std::string reason;
+  std::string progress;  // what the rebuild is doing or waiting for
+};
+
+struct QuarantineStatus {
+  std::vector<DivergedReplica> diverged;
+  std::uint64_t folders = 0;  // saved replicas in kQuarantineFolder
+  std::uint64_t rebuilt = 0;  // since the start
+};
+
+}  // namespace ostraka::store
