@@ -79,6 +79,7 @@ ostraka_module(
     internal/command_run.h
     internal/context.h
     internal/commit_wait.h
+    internal/committed_results.h
     internal/coordinator.h
     internal/every_shard.h
     internal/moment_fixing.h
@@ -118,6 +119,7 @@ ostraka_module(
     internal/write_queue_time.h
   DEPS base model port codec protocol/core kv replica peer
   TESTS cluster_router_test.cc cluster_world_test.h frame_size_test.cc frames_test.cc
+        committed_results_test.cc
         moving_world_test.cc moving_world_test.h order_test.cc overload_test.cc
         resend_test.cc router_test.cc router_world_test.h scatter_test.cc
         shard_map_test.cc turned_away_test.cc waiting_room_test.cc waiting_test.cc

@@ -1,5 +1,6 @@
 #include "kv/internal/claims.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "codec/transaction.h"
 #include "kv/internal/meta_record.h"
@@ -119,6 +120,7 @@ void Refusals::note_all(std::uint64_t count) {
 
 template <typename Row>
 void Claims::note_changed(Row& row) {
+  OSTRAKA_ASSERT(bytes_ >= row.bytes, "the total includes every row");
   bytes_ -= row.bytes;
   row.bytes = row.key.size() + claimed_bytes(row.value);
   bytes_ += row.bytes;
@@ -129,6 +131,7 @@ void Claims::note_changed(Row& row) {
 
 template <typename Value>
 void Claims::erase(ClaimRows<Value>& rows, typename ClaimRows<Value>::Row& row) {
+  OSTRAKA_ASSERT(bytes_ >= row.bytes, "the total includes every row");
   bytes_ -= row.bytes;
   if (row.is_stored) {
     removed_.push_back(claim_row<Value>(shard_, row.key));

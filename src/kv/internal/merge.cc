@@ -1,5 +1,6 @@
 #include "kv/internal/merge.h"
 
+#include "base/assert.h"
 #include "codec/directory.h"
 #include "kv/internal/meta_record.h"
 #include "kv/internal/stored.h"
@@ -23,6 +24,9 @@ void build_index_from(ShardState& state, std::string position) {
 }
 
 void freeze(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
+  // The neighbour adopts write intents, but could not take over a lock on the whole shard.
+  OSTRAKA_ASSERT(!state.extent.frozen() && !state.claims.seal().has_value(),
+                 "only a serving, unsealed shard is frozen");
   MergeRecord now = state.merge;
   now.freeze = {.left = merge.other, .left_epoch = merge.epoch, .at = index, .absorbed = false};
   state.set_merge(now);
@@ -38,6 +42,7 @@ void raise_epoch(ShardState& state) {
 }
 
 void thaw(ShardState& state) {
+  OSTRAKA_ASSERT(state.extent.frozen(), "only a frozen shard is thawed");
   MergeRecord now = state.merge;
   now.freeze.reset();
   state.set_merge(now);
@@ -46,6 +51,11 @@ void thaw(ShardState& state) {
 }
 
 base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
+  OSTRAKA_ASSERT(!state.extent.frozen() && state.extent.bounds()->upper == merge.bounds.lower,
+                 "a serving shard absorbs its right neighbour");
+  // Else a pending range deletion or write could reach the engine after it, and hit the new keys.
+  OSTRAKA_ASSERT(state.stored_index == state.applied.index && !state.engine_is_void(),
+                 "the engine holds everything before the merge");
   state.clear_caches();  // what they say of these keys may be from before a split
   state.orphans.reset();
   std::string record;

@@ -1,5 +1,6 @@
 #include "kv/internal/shard_state.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
 #include "codec/directory.h"
@@ -220,6 +221,13 @@ void ShardState::set_void(bool batch_is, bool leaving_is) {
 }
 
 void ShardState::set_bounds(model::ShardBounds bounds) {
+  // Snapshot installation relies on this to tell a merged shard from a live one.
+  const std::optional<model::ShardBounds>& before = extent.bounds();
+  OSTRAKA_ASSERT(!before.has_value() ||
+                     (bounds.keyspace == before->keyspace &&
+                      bounds.partition == before->partition && bounds.lower == before->lower),
+                 "split and merge move only the upper bound");
+  OSTRAKA_ASSERT(!extent.frozen(), "the bounds of a frozen shard do not change");
   std::string value;
   codec::encode_bounds(bounds, value);
   batch->put(port::Family::meta, meta_key(shard, MetaKind::bounds), value);
@@ -231,6 +239,9 @@ void ShardState::set_merge(const MergeRecord& now) {
   if (now == merge) {
     return;
   }
+  OSTRAKA_ASSERT(now.version_offset >= merge.version_offset, "key versions never go back");
+  OSTRAKA_ASSERT(!merge.freeze.has_value() || !merge.freeze->absorbed,
+                 "an absorbed shard never serves again");
   merge = now;
   changes.note_all();
   extent.set_frozen(merge.freeze.has_value(), merge.freeze.has_value() && merge.freeze->absorbed);

@@ -1,5 +1,6 @@
 #include "kv/internal/split.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
 #include "codec/directory.h"
@@ -67,6 +68,8 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
   model::ShardBounds child = own;
   own.upper = split.at;
   child.lower = split.at;
+  OSTRAKA_ASSERT(own.holds(own.lower) && child.holds(child.lower) && !overlap(own, child),
+                 "a split gives two disjoint, non-empty ranges");
 
   put_beginning(state, split.child, child, state.applied.configuration, index);
   state.past.copy_to(*state.batch, split.child);
@@ -79,11 +82,17 @@ bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIn
     state.extent.append_position(position, key);
     return position >= split.at;
   });
+  for (const auto& row : state.claims.queues().all()) {
+    std::string position;
+    state.extent.append_position(position, row->key);
+    OSTRAKA_ASSERT(position < split.at, "write intents move with their keys");
+  }
   return true;
 }
 
 void put_successor(ShardState& state, model::ShardId successor,
                    const std::shared_ptr<const model::Configuration>& members) {
+  OSTRAKA_ASSERT(state.extent.bounds().has_value(), "only a key range is handed over");
   state.emit_pending();
   for (const port::Family family :
        {port::Family::expiry, port::Family::session, port::Family::meta}) {

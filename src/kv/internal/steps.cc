@@ -1,6 +1,7 @@
 // The steps that change claims and decisions.
 #include "kv/internal/steps.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "kv/internal/overlay.h"
@@ -182,6 +183,8 @@ void Steps::claim(const Operation& operation, Writer& out) {
                      .since = operation.number,
                      .heard_ms = now_ms()};
       const auto place = std::ranges::upper_bound(queue, rank(added), {}, rank);
+      OSTRAKA_ASSERT(queue.empty() || place != queue.begin() || !queue.front().is_staged(),
+                     "no lock overtakes a write intent");
       queue.insert(place, std::move(added));
     }
   });
@@ -270,6 +273,8 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
       if (queue.empty()) {
         queue.push_back(std::move(own));
       } else {
+        OSTRAKA_ASSERT(queue.front().id == name->id && !queue.front().is_staged(),
+                       "a write intent replaces only its own transaction's lock");
         queue.front() = std::move(own);
       }
     });
@@ -333,8 +338,10 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
     if (codec::has_no_key(operation.code)) {
       continue;
     }
-    auto& [key, writes, made_bytes] =
-        *std::ranges::lower_bound(tried.keys, operation.key, {}, &Tried::Key::key);
+    const auto staged = std::ranges::lower_bound(tried.keys, operation.key, {}, &Tried::Key::key);
+    OSTRAKA_ASSERT(staged != tried.keys.end() && staged->key == operation.key,
+                   "every key of a stage gets a write intent");
+    auto& [key, writes, made_bytes] = *staged;
     made_bytes += more_bytes;
     if (codec::is_read(operation.code) || codec::is_guard(operation.code)) {
       continue;
@@ -449,6 +456,8 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
     out.failure(Failure::clocks_differ);
     return {};
   }
+  OSTRAKA_ASSERT(*moment == codec::kTimeless || *moment >= Past::bounded(step.number),
+                 "a commit is not earlier than any of its stages");
   out.ok();
   out.integer(*moment);
   OSTRAKA_TRY(perform_timed(operations, version, out));

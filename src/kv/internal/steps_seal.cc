@@ -1,4 +1,5 @@
 // Seals: a transaction that has a whole shard to itself.
+#include "base/assert.h"
 #include "kv/internal/steps.h"
 
 #include <algorithm>
@@ -49,6 +50,7 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
 }
 
 base::Status Steps::end_seal(const Operation& step, base::ByteView id, model::LogIndex version) {
+  OSTRAKA_ASSERT(state_.claims.seal().has_value(), "only a sealed shard is unsealed");
   const bool empties = !state_.claims.seal()->writes.empty();
   state_.claims.set_seal(*state_.batch, std::nullopt);
   state_.awaited.note_all();

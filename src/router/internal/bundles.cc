@@ -2,6 +2,7 @@
 
 #include "codec/result_value.h"
 #include "codec/transaction.h"
+#include "router/internal/committed_results.h"
 #include "router/internal/one_round.h"
 #include "router/internal/round.h"
 
@@ -96,7 +97,7 @@ void Bundles::share_out(std::vector<Member>& members, const base::Result<Committ
   for (Member& member : members) {
     Committed own;
     for (std::size_t i = 0; i < member.operations->size(); ++i) {
-      own.results += codec::take_value(results).value_or(base::ByteView());
+      own.results += take_committed_result(results);
     }
     member.done(std::move(own));
   }

@@ -1,5 +1,6 @@
 #include "router/internal/coordinator.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "base/prng.h"
 #include "model/cluster_version.h"
@@ -86,6 +87,12 @@ void Coordinator::release(const codec::TransactionName& name, std::vector<codec:
 
 void Coordinator::tell(codec::Operation step, std::string who, std::vector<codec::KeyName> keys,
                        std::move_only_function<void(bool)> done) {
+  const bool commits = (step.flags & codec::kReleaseCommitted) != 0;
+  OSTRAKA_ASSERT(!commits || step.number >= codec::kTimeless, "a commit has a timestamp");
+  OSTRAKA_ASSERT(!commits || (step.flags & codec::kReleaseLapsed) == 0,
+                 "an expired lease never commits a transaction");
+  OSTRAKA_ASSERT(step.code == codec::OpCode::seal || who.size() == codec::kTransactionIdBytes,
+                 "a release names its transaction");
   struct Kept {
     std::string who;
     std::vector<codec::KeyName> keys;

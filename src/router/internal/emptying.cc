@@ -1,6 +1,7 @@
 #include "router/internal/emptying.h"
 
 #include "codec/result_value.h"
+#include "router/internal/committed_results.h"
 #include "router/internal/sealing.h"
 
 #include <algorithm>
@@ -73,16 +74,16 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
       return;
     }
     base::ByteView results = *answer;
-    const std::optional<codec::Moment> moment = take_moment(results);
-    if (!moment.has_value()) {
+    if (!is_accepted(results)) {
       abort(codec::error_of_past(*answer).value_or(base::Error{base::ErrorCode::conflict, {}}));
       return;
     }
     ++coordinator_.context.counters.transactions;
     // Answered before, the client's next commands would only be turned away.
-    coordinator_.finish(name_, sealed_.shards, *moment, [self = shared_from_this()] {
-      self->done_(std::string(self->flushes_.size(), static_cast<char>(codec::ValueKind::ok)));
-    });
+    coordinator_.finish(
+        name_, sealed_.shards, take_commit_moment(results), [self = shared_from_this()] {
+          self->done_(std::string(self->flushes_.size(), static_cast<char>(codec::ValueKind::ok)));
+        });
   }
 
   void abort(const base::Error& error) {

@@ -1,5 +1,6 @@
 #include "router/internal/janitor.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/result_value.h"
 #include "router/internal/round.h"
@@ -18,12 +19,14 @@ constexpr base::Duration kLookEvery = base::Duration::milliseconds(200);
 constexpr std::size_t kClearedMax = 4096;
 
 Ending committed_at(codec::Moment moment) {
+  OSTRAKA_ASSERT(moment >= codec::kTimeless, "a committed transaction has a timestamp");
   return {.flags = codec::kReleaseCommitted, .moment = moment};
 }
 
 // By the answers to `settle`; none: those that are there do not decide it. One record is enough. A
 // record that was dropped with its keyspace has no answer, and counts as an abort.
 std::optional<Ending> ending_told(const RoundOutcome& outcome) {
+  OSTRAKA_ASSERT(!outcome.answers.empty(), "no outcome is decided without asking a shard");
   StageMoments staged;
   bool is_in_doubt = !outcome.is_complete();
   for (const std::string& answer : outcome.answers) {

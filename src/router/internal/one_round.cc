@@ -1,6 +1,8 @@
 #include "router/internal/one_round.h"
 
+#include "base/assert.h"
 #include "codec/result_value.h"
+#include "router/internal/committed_results.h"
 #include "router/internal/round.h"
 #include "router/internal/two_phases.h"
 
@@ -86,6 +88,7 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
 
   void stage(const std::vector<codec::Operation>& operations) {
     operation_count_ = operations.size();
+    OSTRAKA_ASSERT(name_.witnesses.size() == parts_.size(), "each shard has one witness");
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       name_.anchor.key = name_.witnesses[part];
       const std::string name = codec::encode_name(name_);
@@ -109,6 +112,7 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
 
  private:
   void on_answer(std::size_t part, Answer answer) {
+    OSTRAKA_ASSERT(open_ > 0 && answers_[part].empty(), "each shard answers once");
     base::ByteView results = answer.has_value() ? base::ByteView(*answer) : base::ByteView();
     if (const std::optional<std::int64_t> moment = take_moment(results)) {
       moments_.note(*moment);
@@ -152,24 +156,30 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
 
   // The releases leave before the answer: the client's next write comes behind them in each log.
   void commit(codec::Moment moment) {
+    OSTRAKA_ASSERT(open_ == 0 && !is_released_, "it commits only when every shard has staged");
     ++coordinator_.context.counters.transactions;
     coordinator_.finish(name_, std::move(keys_), moment);
     std::vector<base::ByteView> by_operation(operation_count_);
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       base::ByteView results = answers_[part];
       for (const std::size_t i : parts_[part].operations) {
-        by_operation[i] = codec::take_value(results).value_or(base::ByteView());
+        by_operation[i] = take_committed_result(results);
       }
     }
     Committed committed;
     for (const base::ByteView result : by_operation) {
+      OSTRAKA_ASSERT(!result.empty(), "every operation was staged in some shard");
       committed.results += result;
     }
     done_(std::move(committed));
   }
 
   // Aborts it. Whoever asks the witnesses comes to the same end.
-  void release() { coordinator_.release(attempt_->id, std::move(keys_), {}); }
+  void release() {
+    OSTRAKA_ASSERT(!is_released_, "a transaction is aborted once");
+    is_released_ = true;
+    coordinator_.release(attempt_->id, std::move(keys_), {});
+  }
 
   Coordinator& coordinator_;
   const std::shared_ptr<Attempt> attempt_;
@@ -181,6 +191,7 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
   std::vector<std::string> answers_;  // by part
   std::size_t open_;
   std::size_t operation_count_ = 0;
+  bool is_released_ = false;
   StageMoments moments_;
   std::optional<base::Result<Committed>> refusal_;  // of a part that will never be staged
   std::optional<base::Error> doubt_;                // whether one is

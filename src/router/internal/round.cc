@@ -1,5 +1,6 @@
 #include "router/internal/round.h"
 
+#include "base/assert.h"
 #include "codec/result_value.h"
 
 #include <algorithm>
@@ -113,7 +114,13 @@ class Round : public std::enable_shared_from_this<Round> {
     }
     ++outcome_.commands;
     if (has_first && request_.first->code == codec::OpCode::stage) {
-      outcome_.moments.note(take_moment(results).value_or(0));
+      // Nothing is committed yet, so a bad answer only aborts the transaction.
+      const std::optional<std::int64_t> moment = take_moment(results);
+      if (moment.value_or(0) == 0) {
+        outcome_.error = {base::ErrorCode::malformed, "a shard has staged without a timestamp"};
+        return;
+      }
+      outcome_.moments.note(*moment);
     } else if (has_first) {
       results.remove_prefix(1);
     }
@@ -128,6 +135,7 @@ class Round : public std::enable_shared_from_this<Round> {
   }
 
   void go_on() {
+    OSTRAKA_ASSERT(open_ == 0, "a round continues only when no request is in flight");
     if (outcome_.is_complete() && !left_.empty()) {
       outcome_.error = coordinator_.errands.reason_to_end(request_.deadline);
     }

@@ -1,7 +1,9 @@
 #include "router/internal/two_phases.h"
 
+#include "base/assert.h"
 #include "codec/collection.h"
 #include "codec/result_value.h"
+#include "router/internal/committed_results.h"
 #include "router/internal/round.h"
 
 #include <algorithm>
@@ -15,6 +17,7 @@ namespace {
 
 // The home shard has no claims, so it decides whenever it takes part.
 codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
+  OSTRAKA_ASSERT(!operations.empty(), "a transaction has an operation");
   const auto rank = [](const codec::Operation& operation) {
     return std::tuple(codec::has_no_key(operation.code), model::is_partitioned(operation.keyspace),
                       operation.keyspace, operation.key);
@@ -126,6 +129,10 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
   void commit(model::ShardId shard) {
+    // A commit record without all write intents in place would make the transaction partial.
+    const auto unstaged = std::ranges::count_if(answers_, &std::string::empty);
+    OSTRAKA_ASSERT(!has_ended_ && std::cmp_equal(unstaged, left_.size()),
+                   "what the commit does not carry is staged");
     std::string keys;
     for (const codec::KeyName& key : participants()) {
       codec::append_key_name(keys, key.keyspace, key.key);
@@ -149,12 +156,12 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     if (coordinator_.errands.has_moved(answer)) {
       pause();
     } else if (answer.has_value()) {
-      answer->starts_with(static_cast<char>(codec::ValueKind::ok)) ? on_committed(*answer)
-                                                                   : on_refused(*answer);
+      is_accepted(*answer) ? on_committed(*answer) : on_refused(*answer);
     } else if (base::certainty_of(answer.error().code) == base::Certainty::definite) {
       abort(std::unexpected(answer.error()));
     } else {
       // Only the record knows. The leaders of the other shards will ask it.
+      end_once();
       attempt_->claimed.clear();
       attempt_->sealed.clear();
       done_(base::fail(base::ErrorCode::unknown_outcome, answer.error().context));
@@ -163,7 +170,8 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
 
   // The releases leave before the answer: the client's next write comes behind them in each log.
   void on_committed(base::ByteView results) {
-    const codec::Moment moment = take_moment(results).value_or(codec::kTimeless);
+    end_once();
+    const codec::Moment moment = take_commit_moment(results);
     for (const codec::KeyName& key : staged_) {
       attempt_->claimed.erase(key);
     }
@@ -181,10 +189,11 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     attempt_->sealed.clear();
     coordinator_.release_claims(*attempt_);
     for (const std::size_t i : left_) {
-      answers_[i] = codec::take_value(results).value_or(base::ByteView());
+      answers_[i] = take_committed_result(results);
     }
     Committed committed;
     for (const std::string& answer : answers_) {
+      OSTRAKA_ASSERT(!answer.empty(), "every operation was staged or committed");
       committed.results += answer;
     }
     done_(std::move(committed));
@@ -196,9 +205,15 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
 
   // No commit of it is on its way, and none will be: that needs no record.
   void abort(base::Result<Committed> outcome) {
+    end_once();
     attempt_->claimed.merge(staged_);
     coordinator_.release_claims(*attempt_);
     done_(std::move(outcome));
+  }
+
+  void end_once() {
+    OSTRAKA_ASSERT(!has_ended_, "a transaction has one outcome");
+    has_ended_ = true;
   }
 
   void pause() {
@@ -217,6 +232,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   std::set<codec::KeyName> staged_;   // or perhaps
   StageMoments moments_;
   unsigned moves_ = 0;
+  bool has_ended_ = false;
 };
 
 }  // namespace
