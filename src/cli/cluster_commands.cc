@@ -71,6 +71,9 @@ class StatusCommand final : public Command {
                                   "disk", "version", "reachable", "redis", "http", "peer"});
     fmt::print("{}", summary);
     fmt::print("{}", consistency_summary(status));
+    for (const Json& warning : status.value("warnings", Json::array())) {
+      fmt::print("warning: {}\n", cell(Json{{"text", warning}}, "text"));
+    }
     return kExitOk;
   }
 

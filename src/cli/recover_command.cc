@@ -1,11 +1,15 @@
 // recover: a cluster whose majority is gone for good goes on from one stopped member.
 #include "cli/commands.h"
+#include "model/appointment.h"
+#include "model/replication_names.h"
 #include "protocol/engines/engines.h"
 #include "server/recover.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <ctime>
@@ -37,6 +41,51 @@ std::string others_of(const node::SurvivorReport& report) {
   return names;
 }
 
+void print_keyspace(const node::KeyspaceSurvey& keyspace, bool contributes) {
+  const bool is_leaderless = keyspace.replication.kind == model::ReplicationKind::leaderless;
+  const char* parts = is_leaderless ? "partitions" : "shards";
+  fmt::print(
+      "keyspace '{}' (database {}, {}): {} of {} {} are here{}\n", keyspace.name, keyspace.database,
+      model::name_of(keyspace.replication.kind), keyspace.parts_here, keyspace.parts, parts,
+      keyspace.written.as_milliseconds() == 0 ? "" : ", newest write " + time_of(keyspace.written));
+  if (contributes) {
+    return;
+  }
+  if (keyspace.parts_here > 0) {
+    fmt::print("  may lose: writes to these {} that this node did not receive\n", parts);
+  }
+  if (keyspace.parts_here < keyspace.parts) {
+    fmt::print("  loses all keys of the other {} unless other nodes contribute them; held by: {}\n",
+               keyspace.parts - keyspace.parts_here, fmt::join(keyspace.others, ", "));
+  }
+  if (const int quorum =
+          std::max(keyspace.replication.read_quorum, keyspace.replication.write_quorum);
+      is_leaderless && quorum > 1) {
+    fmt::print("  its quorums need {} nodes; until then it serves after OSTRAKA.CONSISTENCY one\n",
+               quorum);
+  }
+  if (model::has_mode(keyspace.replication, model::BackupMode::protection)) {
+    fmt::print("  in mode protection it serves again when a node has joined as its backup\n");
+  }
+}
+
+void print_contribution(const node::SurvivorReport& report) {
+  if (report.contributes) {
+    fmt::print("node '{}': an earlier contribution is completed.\n", report.name);
+    return;
+  }
+  fmt::print("node '{}' of cluster {:016x}\n", report.name, report.cluster.value());
+  for (const node::KeyspaceSurvey& keyspace : report.keyspaces) {
+    print_keyspace(keyspace, /*contributes=*/true);
+  }
+  fmt::print(
+      "'{}' leaves its cluster for good, and its replica of databases 0 to 15 is deleted. Answer "
+      "no unless another member was recovered and is running. When this node joins it, shards "
+      "that the cluster lacks are restored from here and leaderless keys are merged. Replicas of "
+      "shards that the cluster serves already are deleted, even if they are newer.\n",
+      report.name);
+}
+
 void print_losses(const node::SurvivorReport& report) {
   const store::SalvageReport& found = report.found;
   if (!found.committed.is_none()) {
@@ -54,9 +103,18 @@ void print_losses(const node::SurvivorReport& report) {
   fmt::print("newest write here: {}\n",
              found.written.as_milliseconds() == 0 ? "none" : time_of(found.written));
   fmt::print("What the others acknowledged without this node is lost.\n");
+  for (const node::KeyspaceSurvey& keyspace : report.keyspaces) {
+    print_keyspace(keyspace, /*contributes=*/false);
+  }
+  if (!report.keyspaces.empty()) {
+    fmt::print("A transaction over several shards may survive in only some of them.\n");
+  }
 }
 
 void print_survivor(const node::SurvivorReport& report) {
+  if (report.contributes) {
+    return;  // recover() refuses, and says why
+  }
   fmt::print("node '{}' of cluster {:016x}, replication engine {}\n", report.name,
              report.cluster.value(), report.engine);
   if (report.applied) {
@@ -70,8 +128,10 @@ void print_survivor(const node::SurvivorReport& report) {
   }
   print_losses(report);
   fmt::print(
-      "'{}' becomes the only member of a new cluster. Left behind for good: {}. Their data "
-      "does not come back: empty their directories and start them with --join. If a majority "
+      "'{}' becomes the only member of a new cluster. Left behind for good: {}. Those that "
+      "still have their data can add the shards that are missing here: run 'ostraka recover "
+      "--contribute' on them. Empty the directories of the rest. All enter with --join. If a "
+      "majority "
       "of them can still be started, start it instead, and answer no.\n",
       report.name, others_of(report));
 }
@@ -85,6 +145,8 @@ class RecoverCommand final : public Command {
     app->add_option(
         "--engine", options_.engine,
         "Refuse a directory of another replication engine: " + protocol::engine_names());
+    app->add_flag("--contribute", options_.contribute,
+                  "Prepare this member to bring its replicas into a cluster that was recovered");
     app->add_flag("--yes", yes_, "Do not ask");
     app->footer(
         "Says what may be lost and asks before anything is changed. Interrupted, run it again.\n"
@@ -97,7 +159,7 @@ class RecoverCommand final : public Command {
     const base::Result<bool> done =
         server::recover(options_, [this](const node::SurvivorReport& report) {
           name_ = report.name;
-          print_survivor(report);
+          options_.contribute ? print_contribution(report) : print_survivor(report);
           return agrees();
         });
     if (!done.has_value()) {
@@ -108,9 +170,14 @@ class RecoverCommand final : public Command {
       complain("nothing was changed");
       return kExitFailed;
     }
+    if (options_.contribute) {
+      fmt::print("Done. Start it: ostraka server --name {} --data-dir {} --join HOST:PORT …\n",
+                 name_, options_.data_dir);
+      return kExitOk;
+    }
     fmt::print(
         "Done. Start it without --cluster: ostraka server --name {} --data-dir {} …\n"
-        "Then let new nodes enter with --join, and promote them.\n",
+        "Then let the other nodes enter with --join.\n",
         name_, options_.data_dir);
     return kExitOk;
   }

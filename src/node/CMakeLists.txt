@@ -76,6 +76,12 @@ ostraka_module(
     internal/version_raise.cc
     node.cc
     survivor.cc
+    internal/adoption.cc
+    internal/directory_checkpoints.cc
+    internal/retention.cc
+    internal/survivor_directory.cc
+    internal/voter_keeper.cc
+    internal/voter_plan.cc
   HEADERS
     cluster.h
     consistency.h
@@ -86,6 +92,7 @@ ostraka_module(
   INTERNAL_HEADERS
     internal/address_change.h
     internal/admin.h
+    internal/adoption.h
     internal/appointed_shards.h
     internal/appointments.h
     internal/admin_frame.h
@@ -94,6 +101,7 @@ ostraka_module(
     internal/check_verdict.h
     internal/clock_report.h
     internal/consistency_checks.h
+    internal/contribution.h
     internal/controller.h
     internal/copy_answers.h
     internal/copy_counts.h
@@ -103,6 +111,7 @@ ostraka_module(
     internal/cut_counts.h
     internal/definition_fields.h
     internal/directory_access.h
+    internal/directory_checkpoints.h
     internal/distribution.h
     internal/engine_choice.h
     internal/forming.h
@@ -145,6 +154,7 @@ ostraka_module(
     internal/replication_promises.h
     internal/reported_bounds.h
     internal/reporting.h
+    internal/retention.h
     internal/ring_keeper.h
     internal/router_calls.h
     internal/serving.h
@@ -156,8 +166,11 @@ ostraka_module(
     internal/slot_view.h
     internal/start_room.h
     internal/stopping.h
+    internal/survivor_directory.h
     internal/turn_end.h
     internal/version_raise.h
+    internal/voter_keeper.h
+    internal/voter_plan.h
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
@@ -222,8 +235,12 @@ ostraka_module(
     staging_world_test.h
     stale_copy_test.cc
     start_room_test.cc
+    status_client_test.h
     survivor_test.cc
     version_raise_test.cc
     engine_rollback_test.cc
+    directory_checkpoints_test.cc
+    retention_test.cc
+    voters_test.cc
   TEST_DEPS sim_ports engine_memory script
   FUZZ node_input_fuzz.cc)

@@ -284,8 +284,12 @@ TEST_F(PlacingTest, ACopyIsDeletedOnlyByADirectoryThatWasReadAfterItFellSilent) 
       with.shards.front().holders, model::NodeId(static_cast<std::uint32_t>(index + 1)),
       &model::Holder::node);
   std::erase(without.shards.front().holders, self);
+  HeardShard elsewhere;  // a group that does without this node
+  elsewhere.leader = model::NodeId(9);
+  elsewhere.report.copies = {{.node = elsewhere.leader, .votes = true}};
   CopyKeeper keeper({.executor = *machine.executor,
                      .store = store(index),
+                     .report_of = [&elsewhere](model::ShardId) { return &elsewhere; },
                      .log = machine.log,
                      .self = self,
                      .state = {.learns_bounds = true}});

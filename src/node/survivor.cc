@@ -2,9 +2,12 @@
 
 #include "base/prng.h"
 #include "leaderless/service.h"
+#include "node/internal/contribution.h"
 #include "node/internal/engine_choice.h"
 #include "node/internal/node_context.h"
 #include "node/internal/origin.h"
+#include "node/internal/survivor_directory.h"
+#include "store/piece_salvage.h"
 #include "wal/data_directory.h"
 #include "wal/wal.h"
 
@@ -17,17 +20,23 @@ namespace ostraka::node {
 
 class Survivor::Impl {
  public:
+  using OnDone = std::move_only_function<void(base::Status)>;
+
   Impl(port::Executor& executor, port::FileSystem& files) : executor_(executor), files_(files) {}
 
   [[nodiscard]] base::Status open(EngineFactory open_engine, const std::string& engine,
                                   std::uint64_t seed);
   [[nodiscard]] const SurvivorReport& report() const { return report_; }
-  void recover(std::move_only_function<void(base::Status)> on_done);
+  void recover(OnDone on_done);
+  void contribute(OnDone on_done);
 
  private:
   [[nodiscard]] base::Status examine(const protocol::Engine& engine);
   [[nodiscard]] base::Status salvage_leaderless();
+  void salvage_keyspaces(OnDone on_done);
+  void give_up_home(OnDone on_done);
   [[nodiscard]] base::Status finish();
+  [[nodiscard]] base::Status finish_contribution();
 
   port::Executor& executor_;
   port::FileSystem& files_;
@@ -39,12 +48,21 @@ class Survivor::Impl {
   bool has_leaderless_ = false;  // in the log
   std::unique_ptr<port::Engine> engine_;
   std::unique_ptr<store::Salvage> salvage_;
+  std::unique_ptr<store::PieceSalvage> pieces_;
 };
 
 base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& engine,
                                   std::uint64_t seed) {
   OSTRAKA_ASSIGN(const std::optional<wal::DirectoryState> state,
                  wal::examine_data_directory(files_));
+  OSTRAKA_ASSIGN(const bool is_marked, files_.exists(kContributionMarker));
+  // With an identity and no change under way, the marker is left over from a completed join.
+  report_.contributes = is_marked && (!state.has_value() || state->next.has_value());
+  if (report_.contributes && !state.has_value()) {
+    OSTRAKA_ASSIGN(origin_, read_origin(files_));
+    report_.name = origin_.name;
+    return {};
+  }
   if (!state.has_value()) {
     return base::fail(base::ErrorCode::not_found, "no member's data is here");
   }
@@ -66,6 +84,9 @@ base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& 
   OSTRAKA_ASSIGN(engine_, open_engine(files_, executor_));
   salvage_ = std::make_unique<store::Salvage>(*engine_, kShard);
   OSTRAKA_ASSIGN(const std::optional<model::Member> done, salvage_->done_for(next_.incarnation));
+  if (report_.contributes) {
+    return {};
+  }
   if (report_.begun && done.has_value()) {
     report_.applied = true;
     self_ = *done;
@@ -100,26 +121,90 @@ base::Status Survivor::Impl::examine(const protocol::Engine& engine) {
   }
   self_ = *self;
   self_.incarnation = next_.incarnation;
+  pieces_ = std::make_unique<store::PieceSalvage>(*engine_, engine.keeps_slots);
+  OSTRAKA_ASSIGN(const store::PieceSalvage::Found replicas,
+                 pieces_->examine(*log, leaderless::kJournalShard));
+  OSTRAKA_ASSIGN(const model::Directory directory,
+                 directory_after(salvage_->state(), salvage_->unapplied()));
+  report_.keyspaces = survey_keyspaces(directory, replicas, members, identity_.node);
   return {};
 }
 
-void Survivor::Impl::recover(std::move_only_function<void(base::Status)> on_done) {
+void Survivor::Impl::recover(OnDone on_done) {
+  if (report_.contributes) {
+    on_done(base::fail(base::ErrorCode::invalid_argument,
+                       "this directory was given up for a contribution: run the command with "
+                       "--contribute, then start the server with --join"));
+    return;
+  }
   if (report_.applied) {
     on_done(finish());
     return;
   }
-  if (base::Status begun = wal::begin_identity_change(files_, next_); !begun.has_value()) {
+  salvage_keyspaces([this, done = std::move(on_done)](base::Status salvaged) mutable {
+    if (!salvaged.has_value()) {
+      done(std::move(salvaged));
+      return;
+    }
+    salvage_->carry_out(
+        self_,
+        [this, ended = std::move(done)](base::Status applied) mutable {
+          ended(applied.has_value() ? finish() : std::move(applied));
+        },
+        detach_directory);
+  });
+}
+
+void Survivor::Impl::contribute(OnDone on_done) {
+  if (report_.applied) {
+    on_done(base::fail(base::ErrorCode::invalid_argument,
+                       "this directory is being made a cluster of its own: run the command "
+                       "without --contribute"));
+    return;
+  }
+  if (report_.contributes) {
+    give_up_home(std::move(on_done));
+    return;
+  }
+  salvage_keyspaces([this, done = std::move(on_done)](const base::Status& salvaged) mutable {
+    if (base::Status marked = salvaged.has_value() ? mark_contribution(files_) : salvaged;
+        !marked.has_value()) {
+      done(std::move(marked));
+      return;
+    }
+    give_up_home(std::move(done));
+  });
+}
+
+// Steps 1 and 2.
+void Survivor::Impl::salvage_keyspaces(OnDone on_done) {
+  const auto begin = [this]() -> base::Status {
+    OSTRAKA_TRY(unmark_contribution(files_));
+    OSTRAKA_TRY(wal::begin_identity_change(files_, next_));
+    return has_leaderless_ ? salvage_leaderless() : base::Status();
+  };
+  if (base::Status begun = begin(); !begun.has_value()) {
     on_done(std::move(begun));
     return;
   }
-  if (base::Status kept = has_leaderless_ ? salvage_leaderless() : base::Status();
-      !kept.has_value()) {
-    on_done(std::move(kept));
+  pieces_->carry_out(std::move(on_done));
+}
+
+// The node will receive the home shard of the cluster that it joins.
+void Survivor::Impl::give_up_home(OnDone on_done) {
+  if (salvage_ == nullptr) {  // an earlier run has dropped the identity already
+    on_done(wal::drop_identity(files_));
     return;
   }
-  salvage_->carry_out(self_, [this, done = std::move(on_done)](base::Status applied) mutable {
-    done(applied.has_value() ? finish() : std::move(applied));
+  salvage_->erase([this, done = std::move(on_done)](base::Status erased) mutable {
+    done(erased.has_value() ? finish_contribution() : std::move(erased));
   });
+}
+
+base::Status Survivor::Impl::finish_contribution() {
+  OSTRAKA_TRY(files_.remove_tree(wal::Options{}.folder));
+  OSTRAKA_TRY(write_origin(files_, {.name = origin_.name, .joined = false, .members = {}}));
+  return wal::drop_identity(files_);
 }
 
 base::Status Survivor::Impl::salvage_leaderless() {
@@ -157,6 +242,10 @@ const SurvivorReport& Survivor::report() const { return impl_->report(); }
 
 void Survivor::recover(std::move_only_function<void(base::Status)> on_done) {
   impl_->recover(std::move(on_done));
+}
+
+void Survivor::contribute(std::move_only_function<void(base::Status)> on_done) {
+  impl_->contribute(std::move(on_done));
 }
 
 }  // namespace ostraka::node

@@ -64,10 +64,15 @@ base::Result<bool> recover(const RecoverOptions& options,
     return false;
   }
   std::optional<base::Status> done;
-  (*survivor)->recover([&](base::Status status) {
+  const auto on_done = [&](base::Status status) {
     done = std::move(status);
     reactor.stop();
-  });
+  };
+  if (options.contribute) {
+    (*survivor)->contribute(on_done);
+  } else {
+    (*survivor)->recover(on_done);
+  }
   while (!done.has_value()) {
     reactor.run();
   }

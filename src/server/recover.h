@@ -14,7 +14,8 @@ namespace ostraka::server {
 
 struct RecoverOptions {
   std::string data_dir;
-  std::string engine;  // of replication, demanded; may be empty
+  std::string engine;       // of replication, demanded; may be empty
+  bool contribute = false;  // prepare the directory to join a cluster that was recovered already
 };
 
 // `agrees` is shown what is there before anything is changed. False: it did not agree, and nothing

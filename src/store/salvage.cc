@@ -1,10 +1,10 @@
 #include "store/salvage.h"
 
-#include "codec/configuration.h"
 #include "codec/entry.h"
 #include "protocol/core/membership.h"
 #include "replica/membership_target.h"
 #include "store/internal/recovery.h"
+#include "store/internal/salvage_entries.h"
 #include "store/store.h"
 
 #include <algorithm>
@@ -14,19 +14,6 @@
 
 namespace ostraka::store {
 namespace {
-
-port::LogEntry configuration_entry(const model::Configuration& configuration, model::LogIndex index,
-                                   model::Term term) {
-  std::string encoded;
-  codec::encode_configuration(configuration, encoded);
-  port::LogEntry entry;
-  entry.meta.index = index;
-  entry.meta.term = term;
-  entry.meta.kind = protocol::EntryKind::configuration;
-  entry.meta.payload_bytes = static_cast<std::uint32_t>(encoded.size());
-  entry.payload = base::Buffer::take(std::move(encoded));
-  return entry;
-}
 
 // What a slot that never came here is taken for.
 port::LogEntry nothing(model::LogIndex index, model::Term term) {
@@ -90,19 +77,14 @@ base::Result<SalvageReport> Salvage::examine(port::LogStore& log, bool keeps_slo
   report_.committed = applied.index;
   report_.last = entries_.empty() ? applied.index : entries_.back().meta.index;
   report_.missing = (report_.last - applied.index) - entries_.size();
-  report_.written = applied.log_time;
-  for (const port::LogEntry& entry : entries_) {
-    if (entry.meta.kind == protocol::EntryKind::data) {
-      OSTRAKA_ASSIGN(const codec::EntryHeader header,
-                     codec::EntryReader(entry.payload.view()).header());
-      report_.written = std::max(report_.written, header.log_time);
-    }
-  }
+  OSTRAKA_ASSIGN(report_.written, newest_write(applied.log_time, entries_));
   return report_;
 }
 
-void Salvage::carry_out(const model::Member& survivor, OnDone on_done) {
+void Salvage::carry_out(const model::Member& survivor, OnDone on_done, LastCommand last_command) {
   on_done_ = std::move(on_done);
+  survivor_ = survivor;
+  last_command_ = std::move(last_command);
   if (report_.missing > 0) {
     state_ = open_state(true);
     if (auto loaded = state_->load(); !loaded.has_value()) {
@@ -110,18 +92,50 @@ void Salvage::carry_out(const model::Member& survivor, OnDone on_done) {
       return;
     }
   }
-  model::Configuration alone;
-  alone.voters.push_back(survivor);
-  alone.next_id = report_.next_id;
+  go_on();
+}
+
+void Salvage::erase(OnDone on_done) {
+  const base::Status erased = state_->erase();
+  if (!erased.has_value() && erased.error().code != base::ErrorCode::busy) {
+    on_done(erased);
+    return;
+  }
+  on_done_ = std::move(on_done);
+  flush([this, is_erased = erased.has_value()] {
+    OnDone done = std::exchange(on_done_, {});
+    is_erased ? done({}) : erase(std::move(done));
+  });
+}
+
+// The configuration comes last, because done_for() takes it as proof that all else is applied.
+base::Status Salvage::add_last_entries() {
   model::Term term = state_->applied_term();
   for (const port::LogEntry& entry : entries_) {
     term = std::max(term, entry.meta.term);
   }
-  entries_.push_back(configuration_entry(alone, report_.last.next(), term));
-  go_on();
+  std::string command;
+  if (last_command_) {
+    OSTRAKA_ASSIGN(command, last_command_(*state_));
+  }
+  model::LogIndex index = report_.last.next();
+  if (!command.empty()) {
+    std::string payload;
+    codec::EntryBuilder builder(payload);
+    builder.begin({.log_time = state_->log_time()});
+    builder.add_command(command);
+    builder.finish();
+    entries_.push_back(entry_of(protocol::EntryKind::data, std::move(payload), index, term));
+    index = index.next();
+  }
+  model::Configuration alone;
+  alone.voters.push_back(*std::exchange(survivor_, std::nullopt));
+  alone.next_id = report_.next_id;
+  entries_.push_back(configuration_entry(alone, index, term));
+  return {};
 }
 
-void Salvage::go_on() {
+base::Status Salvage::apply_entries() {
   Unheard nobody;
   base::Status done;
   while (done.has_value() && next_ < entries_.size()) {
@@ -135,8 +149,14 @@ void Salvage::go_on() {
     done = state_->apply({&entry, 1}, nobody);
     next_ += done.has_value() ? 1U : 0U;
   }
-  if (done.has_value()) {
-    done = state_->write_out();
+  return done.has_value() ? state_->write_out() : done;
+}
+
+void Salvage::go_on() {
+  base::Status done = apply_entries();
+  if (done.has_value() && survivor_.has_value()) {
+    done = add_last_entries();
+    done = done.has_value() ? apply_entries() : done;
   }
   if (done.has_value()) {
     flush([this] { std::exchange(on_done_, {})({}); });

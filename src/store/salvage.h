@@ -20,6 +20,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace ostraka::store {
@@ -37,6 +38,8 @@ struct SalvageReport {
 class Salvage {
  public:
   using OnDone = std::move_only_function<void(base::Status)>;
+  // Given the state with the whole log applied, returns one more command to apply; empty: none.
+  using LastCommand = std::function<base::Result<std::string>(kv::StateMachine&)>;
 
   Salvage(port::Engine& engine, model::ShardId shard);
   Salvage(const Salvage&) = delete;
@@ -47,11 +50,18 @@ class Salvage {
   // Blocking; changes nothing. Errors: not_found (nothing of the shard is here), corruption,
   // format_unknown.
   [[nodiscard]] base::Result<SalvageReport> examine(port::LogStore& log, bool keeps_slots);
+  // After examine(): the state of the checkpoint, and the log entries that follow it.
+  [[nodiscard]] kv::StateMachine& state() { return *state_; }
+  [[nodiscard]] const std::vector<port::LogEntry>& unapplied() const { return entries_; }
   // After examine(), once. Calls back on the reactor. Errors: those of the engine; format_unknown.
-  void carry_out(const model::Member& survivor, OnDone on_done);
+  void carry_out(const model::Member& survivor, OnDone on_done, LastCommand last_command = {});
+  // Instead of carry_out(): removes the shard's state from the engine, durably.
+  void erase(OnDone on_done);
 
  private:
   [[nodiscard]] std::unique_ptr<kv::StateMachine> open_state(bool bridges_gaps) const;
+  [[nodiscard]] base::Status apply_entries();
+  [[nodiscard]] base::Status add_last_entries();
   void go_on();
   void flush(std::move_only_function<void()> then);
 
@@ -61,6 +71,8 @@ class Salvage {
   SalvageReport report_;
   std::vector<port::LogEntry> entries_;  // to be applied
   std::size_t next_ = 0;
+  std::optional<model::Member> survivor_;  // until its configuration is among the entries
+  LastCommand last_command_;
   OnDone on_done_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -153,6 +153,17 @@ base::Status finish_identity_change(port::FileSystem& files) {
   return files.sync_directory(".");
 }
 
+base::Status drop_identity(port::FileSystem& files) {
+  for (const char* name : {kNextName, kName, kBarName}) {
+    OSTRAKA_ASSIGN(const bool found, files.exists(name));
+    if (found) {
+      OSTRAKA_TRY(files.remove(name));
+      OSTRAKA_TRY(files.sync_directory("."));
+    }
+  }
+  return {};
+}
+
 base::Status initialise_data_directory(port::FileSystem& files, const Identity& identity) {
   OSTRAKA_ASSIGN(const bool found, files.exists(kName));
   if (found) {

@@ -60,6 +60,9 @@ struct DirectoryState {
 [[nodiscard]] base::Status begin_identity_change(port::FileSystem& files, const Identity& next);
 // Requires a change that was begun. Interrupted, it may be begun again.
 [[nodiscard]] base::Status finish_identity_change(port::FileSystem& files);
+// The other way to end a change: the directory has no identity afterwards. Requires that the log is
+// removed. Interrupted, it may be called again.
+[[nodiscard]] base::Status drop_identity(port::FileSystem& files);
 
 // Refuses the data of another cluster or node. Errors: identity_mismatch.
 [[nodiscard]] base::Status check_identity(const Identity& found, model::ClusterId cluster,

@@ -1,6 +1,6 @@
 """Two of three nodes are gone for good. `ostraka recover` makes a cluster of the third one's
-data: it has every write, clients use it, new nodes enter it, and the old ones stay out and are told
-why."""
+data: it has every write, also in keyspaces, clients use it, and new nodes enter it. An old node
+stays out and is told why, until it contributes the shards that only it has."""
 
 import subprocess
 import sys
@@ -9,6 +9,10 @@ from harness import Cluster, wait_until
 
 DONE, REFUSED = 0, 1
 KEYS = 300
+REPLICATED, SCATTERED = 17, 18  # databases with three replicas, and with one
+KEYSPACES = ({"name": "all", "database": REPLICATED, "partition": "slots", "shards": 2},
+             {"name": "one", "database": SCATTERED, "partition": "slots", "shards": 3,
+              "replicas": 1})
 
 
 def recover(node, *flags, answer=""):
@@ -39,6 +43,39 @@ def check_values(node):
         assert values == [b"value%d" % i for i in range(KEYS)], "an acknowledged write is missing"
 
 
+def fill_keyspaces(cluster):
+    first = cluster.nodes[0]
+    for body in KEYSPACES:
+        status, answer = first.post("/admin/keyspace/create", body)
+        assert status == 200, answer
+        with first.client() as client:
+            wait_until(lambda: client.pipeline([("SELECT", body["database"])]) == ["OK"], 20,
+                       "the keyspace is known")
+            replies = client.pipeline([("SET", f"key{i}", i) for i in range(KEYS)])
+            assert replies == ["OK"] * KEYS, replies
+    with first.client() as client:  # waits until the replicas of this node have every write
+        client.pipeline([("SELECT", REPLICATED), ("READONLY",)])
+        wait_until(lambda: has_keys(client), 20, "the first node has every write")
+
+
+def has_keys(client):
+    values = client.pipeline([("GET", f"key{i}") for i in range(KEYS)])
+    return values == [b"%d" % i for i in range(KEYS)]
+
+
+def check_keyspace(node, database):
+    with node.client() as client:
+        wait_until(lambda: client.pipeline([("SELECT", database)]) == ["OK"] and has_keys(client),
+                   30, f"database {database} has all its keys")
+
+
+def contribute(node, survivor):
+    done = recover(node, "--contribute", "--yes")
+    assert done.returncode == DONE and "1 of 3 shards are here" in done.stdout, done
+    node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{survivor.peer}"]
+    node.start()
+
+
 def check_old_member(old):
     """It comes back with its old data: a stranger, and its operator learns what to do."""
     old.start()
@@ -48,9 +85,7 @@ def check_old_member(old):
 
 
 def check_new_member(node, survivor):
-    node.wipe()
-    node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{survivor.peer}"]
-    node.start()
+    contribute(node, survivor)
     wait_until(lambda: survivor.post("/admin/member/promote", {"name": node.name})[0] == 200, 20,
                "the new node is promoted")
     check_values(node)
@@ -61,6 +96,7 @@ def main():
         cluster.start_all()
         cluster.wait_for_leader()
         survivor, *lost = cluster.nodes
+        fill_keyspaces(cluster)
         with survivor.client() as client:
             replies = client.pipeline([("SET", f"key{i}", f"value{i}") for i in range(KEYS)])
             assert replies == ["OK"] * KEYS, replies
@@ -76,11 +112,15 @@ def main():
         survivor.flags = ["--peer", f"127.0.0.1:{survivor.peer}"]
         survivor.start()
         check_values(survivor)
+        check_keyspace(survivor, REPLICATED)
+        assert "loses all keys of the other 2 unless" in done.stdout, done.stdout
         with survivor.client() as client:
             assert client.call("SET", "after", "1") == "OK"
         check_old_member(lost[0])
         check_new_member(lost[0], survivor)
-        for node in (survivor, lost[0]):
+        contribute(lost[1], survivor)
+        check_keyspace(survivor, SCATTERED)
+        for node in cluster.nodes:
             assert node.stop() == 0, node.last_line()
     print("ok")
 

@@ -62,7 +62,8 @@ def replace(cluster, rng, number):
     kill_one(cluster, rng, "while one enters", besides={new.name})
     new.wait_until_ready(60)
     insist(cluster, "member/promote", new.name)
-    assert len(voters(cluster)) == VOTERS + 1, members(cluster)
+    # On a slow machine the leader may have replaced the wiped voter by itself meanwhile.
+    assert new.name in voters(cluster), members(cluster)
 
     kill_one(cluster, rng, "before one is removed")
     insist(cluster, "member/remove", old.name)

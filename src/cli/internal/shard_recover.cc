@@ -35,8 +35,10 @@ std::string time_text(const Json& copy) {
 std::string missing_text(const Json& shard) {
   std::string text;
   for (const Json& node : shard.value("missing", Json::array())) {
-    text += fmt::format("{}{} (silent for {} s)", text.empty() ? "" : ", ", cell(node, "node"),
-                        cell(node, "silent_seconds"));
+    const std::string state = node.value("silent_seconds", Json()).is_null()
+                                  ? "no longer a member"
+                                  : fmt::format("silent for {} s", cell(node, "silent_seconds"));
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", cell(node, "node"), state);
   }
   return text;
 }
@@ -47,7 +49,9 @@ bool print_lost(const Json& shard) {
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
   const Json copies = shard.value("copies", Json::array());
   if (copies.empty()) {
-    fmt::print("  no copy is left: start one of these nodes, or drop the keyspace\n");
+    fmt::print(
+        "  no copy is left: start one of these nodes (after 'ostraka recover': with 'ostraka "
+        "recover --contribute' and --join), or drop the keyspace\n");
     return false;
   }
   for (std::size_t i = 0; i < copies.size(); ++i) {

@@ -64,6 +64,7 @@ class Admin {
   using OnCheck = std::move_only_function<base::Result<std::string>(AdminOp, const std::string&)>;
   void set_checks(OnCheck on_check) { on_check_ = std::move(on_check); }
   void set_need(MemberChanges::Need need) { changes_.set_need(std::move(need)); }
+  void set_voter_policy(VoterPolicy& policy) { changes_.set_voter_policy(policy); }
   // Who answers AdminOp::keyspaces where the home shard is led.
   void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }
 

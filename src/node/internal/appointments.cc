@@ -1,6 +1,7 @@
 #include "node/internal/appointments.h"
 
 #include "node/internal/shard_recovery.h"
+#include "store/piece_salvage.h"
 
 #include <fmt/format.h>
 
@@ -46,7 +47,9 @@ void Appointments::learn(model::ShardId shard, const Shared& appointment) {
 
 void Appointments::tell_copies() {
   for (const auto& [shard, appointment] : known_) {
-    if (replica::Replica* copy = parts_.store.find(shard); copy != nullptr) {
+    // A salvaged replica must not act on an appointment of the old cluster.
+    if (replica::Replica* copy = parts_.store.find(shard);
+        copy != nullptr && !store::is_salvaged(copy->state_machine())) {
       copy->appoint(appointment, *this);
     }
   }

@@ -3,6 +3,8 @@
 #include "model/appointment.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
+#include "protocol/core/membership.h"
+#include "store/piece_salvage.h"
 
 #include <algorithm>
 #include <memory>
@@ -21,6 +23,12 @@ std::vector<std::uint32_t> ids_of(const std::vector<model::Member>& members) {
     ids.push_back(member.id.value());
   }
   return ids;
+}
+
+// Only a voter notices that its leader is gone. Any other replica may name the last one for ever.
+bool knows_live_leader(const replica::Replica& replica, model::NodeId self) {
+  return !replica.leader().is_none() &&
+         protocol::find_member(replica.protocol().configuration().voters, self) != nullptr;
 }
 
 }  // namespace
@@ -48,13 +56,15 @@ void CopyAnswers::answer(const std::string& body, OnReply on_reply) {
     }
   };
   for (const std::uint64_t id : numbers_in(json, "shards")) {
-    const replica::Replica* replica = store_.find(model::ShardId(id));
-    if (replica == nullptr || id == model::kHomeShard.value()) {
+    replica::Replica* replica = store_.find(model::ShardId(id));
+    // The range of a salvaged replica may overlap live shards; only Adoption checks that.
+    if (replica == nullptr || id == model::kHomeShard.value() ||
+        store::is_salvaged(replica->state_machine())) {
       continue;
     }
     const model::Configuration& members = replica->protocol().configuration();
     Json copy{{"shard", id},
-              {"led", !replica->leader().is_none()},
+              {"led", knows_live_leader(*replica, self_)},
               {"voters", ids_of(members.voters)},
               {"outgoing", ids_of(members.voters_outgoing)}};
     ++answer->waiting;
@@ -82,7 +92,7 @@ void CopyAnswers::succeed_here(std::uint64_t shard, std::uint64_t successor, OnR
     return;
   }
   // A backup that does not count follows its last primary for ever.
-  if (replica != nullptr && !replica->leader().is_none() &&
+  if (replica != nullptr && knows_live_leader(*replica, self_) &&
       !model::is_appointed(model::ShardId(shard))) {
     // Others came back. They give their copies up as soon as they read the directory.
     on_reply(base::fail(base::ErrorCode::busy, "the old group has a leader"));

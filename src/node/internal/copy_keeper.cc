@@ -3,6 +3,7 @@
 #include "base/planted_bug.h"
 #include "node/internal/shard_recovery.h"
 #include "router/router.h"
+#include "store/piece_salvage.h"
 
 #include <fmt/format.h>
 
@@ -35,6 +36,8 @@ constexpr base::Duration kAwakeLimit = base::Duration::milliseconds(400);
 constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
 // As long as routers wait for a shard that is gone from their map.
 constexpr base::Duration kClosedStay = base::Duration::seconds(1);
+// In an ordinary move the evidence for a deletion arrives sooner; the operator is not told of that.
+constexpr base::Duration kKeptReportedAfter = base::Duration::seconds(5);
 
 std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
   auto founders = std::make_shared<model::Configuration>();
@@ -102,7 +105,6 @@ bool CopyKeeper::open(model::ShardId shard,
 void CopyKeeper::follow(model::Directory read) {
   note_closed(read);
   directory_ = std::move(read);
-  const model::Directory& directory = directory_;
   begun_ = 0;
   read_at_ = parts_.executor.now();
   waits_ = false;
@@ -114,6 +116,33 @@ void CopyKeeper::follow(model::Directory read) {
   for (const model::ShardId shard : parts_.store.stored_pieces()) {
     here.insert(shard);
   }
+  const std::set<model::ShardId> given = assigned(here);
+  const std::vector<model::ShardId> silenced = std::exchange(going_, {});
+  const std::map<model::ShardId, Kept> kept_before = std::exchange(kept_, {});
+  for (const model::ShardId shard : here) {
+    // What was split off since this directory was read is not in it.
+    const bool is_surplus = shard != model::kHomeShard && !given.contains(shard) &&
+                            model::without_kind(shard) < directory_.next_shard &&
+                            !planted(base::PlantedBug::node_old_copies_stay);
+    if (is_salvaged(shard)) {
+      given.contains(shard) ? going_.push_back(shard) : release(shard, kept_before);
+    } else if (is_surplus && (closed_.contains(shard) || is_needed(shard, directory_))) {
+      waits_ = true;
+    } else if (is_surplus && may_be_given_again(shard) &&
+               (!std::ranges::binary_search(silenced, shard) ||
+                holds_lost_writes(*parts_.store.find(shard)))) {
+      going_.push_back(shard);
+    } else if (is_surplus) {
+      release(shard, kept_before);
+    }
+  }
+  waits_ = waits_ || !going_.empty();
+  parts_.store.set_deaf(going_);
+  listen(base::Instant::never());  // whatever is open now may take part
+}
+
+std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& here) const {
+  const model::Directory& directory = directory_;
   std::set<model::ShardId> given;
   const model::ShardRecord* heir = nullptr;
   for (const model::ShardRecord& record : directory.shards) {
@@ -130,30 +159,61 @@ void CopyKeeper::follow(model::Directory read) {
       given.insert(recovery.successor);
     }
   }
-  const std::vector<model::ShardId> silenced = std::exchange(going_, {});
-  for (const model::ShardId shard : here) {
-    // What was split off since this directory was read is not in it.
-    const bool is_known = shard != model::kHomeShard &&
-                          model::without_kind(shard) < directory.next_shard &&
-                          !planted(base::PlantedBug::node_old_copies_stay);
-    if (is_known && !given.contains(shard) &&
-        (closed_.contains(shard) || is_needed(shard, directory))) {
-      waits_ = true;
-    } else if (is_known && !given.contains(shard) && may_be_given_again(shard) &&
-               (!std::ranges::binary_search(silenced, shard) ||
-                holds_lost_writes(*parts_.store.find(shard)))) {
-      going_.push_back(shard);
-      waits_ = true;
-    } else if (is_known && !given.contains(shard)) {
-      parts_.log.write(LogLevel::info,
-                       fmt::format("deleting the copy of shard {}: others hold it now, or its "
-                                   "keyspace was dropped",
-                                   shard.value()));
-      parts_.store.delete_piece(shard);
+  return given;
+}
+
+bool CopyKeeper::is_salvaged(model::ShardId shard) const {
+  replica::Replica* copy = parts_.store.find(shard);
+  return copy != nullptr && store::is_salvaged(copy->state_machine());
+}
+
+void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Kept>& kept_before) {
+  replica::Replica* copy = parts_.store.find(shard);
+  SurplusReplica surplus{.shard = shard, .is_open = copy != nullptr};
+  if (copy != nullptr) {
+    const kv::StateMachine& state = copy->state_machine();
+    surplus.bounds = state.bounds();
+    surplus.is_absorbed = state.freeze().has_value() && state.freeze()->absorbed;
+    surplus.is_salvaged = store::is_salvaged(state);
+  }
+  if (surplus.is_salvaged) {
+    const model::KeyspaceId keyspace = surplus.bounds->keyspace;
+    if (std::ranges::find(directory_.keyspaces, keyspace, &model::KeyspaceRecord::id) !=
+        directory_.keyspaces.end()) {
+      listed_.insert(keyspace);
+    }
+    surplus.was_listed = listed_.contains(keyspace);
+  }
+  std::string reason = reason_to_keep(surplus, directory_, parts_.self.node, parts_.report_of);
+  if (reason.empty()) {
+    parts_.log.write(LogLevel::info,
+                     fmt::format("deleting the copy of shard {}: others hold it now, or its "
+                                 "keyspace was dropped",
+                                 shard.value()));
+    parts_.store.delete_piece(shard);
+    return;
+  }
+  going_.push_back(shard);  // stale replicas must not form a second group
+  const base::Instant now = parts_.executor.now();
+  const auto before = kept_before.find(shard);
+  Kept& kept = kept_[shard];
+  kept = before == kept_before.end() ? Kept{.since = now, .reason = {}} : before->second;
+  kept.reason = std::move(reason);
+  if (now - kept.since >= kKeptReportedAfter && !std::exchange(kept.is_reported, true)) {
+    parts_.log.write(LogLevel::warning,
+                     fmt::format("keeping the replica of shard {}, which may be the last one: {}",
+                                 shard.value(), kept.reason));
+  }
+}
+
+std::map<model::ShardId, std::string> CopyKeeper::kept() const {
+  std::map<model::ShardId, std::string> reasons;
+  for (const auto& [shard, kept] : kept_) {
+    if (kept.is_reported) {
+      reasons[shard] = kept.reason;
     }
   }
-  parts_.store.set_deaf(going_);
-  listen(base::Instant::never());  // whatever is open now may take part
+  return reasons;
 }
 
 // The shards of a database that is whole again turn everything away. Deleted at once, they would

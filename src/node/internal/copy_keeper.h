@@ -1,5 +1,5 @@
 // Which copies of shards this node has: begins those that the directory gives it, and deletes those
-// that it does not.
+// that it does not, once retention.h finds evidence that their data is safe elsewhere.
 //
 // What the disk has is opened at the start without asking anybody. A copy is begun or deleted only
 // by a directory that was read from the home shard's leader since: an old one could say that a copy
@@ -13,12 +13,15 @@
 #include "kv/state_machine.h"
 #include "model/directory.h"
 #include "node/environment.h"
+#include "node/internal/retention.h"
 #include "port/executor.h"
 #include "store/store.h"
 
 #include <cstddef>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <vector>
 
 namespace ostraka::node {
@@ -28,6 +31,7 @@ class CopyKeeper {
   struct Parts {
     port::Executor& executor;
     store::Store& store;
+    RecentReport report_of;
     Log& log;
     model::Holder self;
     kv::StateMachineOptions state;  // of each copy
@@ -42,6 +46,9 @@ class CopyKeeper {
   void follow(model::Directory directory);
   // A copy could not be begun or deleted yet: follow() has to come again.
   [[nodiscard]] bool waits() const { return waits_; }
+  // Replicas that have been kept for some seconds although the directory does not assign them to
+  // this node, each with the reason.
+  [[nodiscard]] std::map<model::ShardId, std::string> kept() const;
   // For a while after the start the copies take part in nothing until follow() has come.
   void listen(base::Instant now);
   [[nodiscard]] bool is_deaf() const { return deaf_until_ != base::Instant::never(); }
@@ -50,6 +57,16 @@ class CopyKeeper {
   void stop();
 
  private:
+  struct Kept {
+    base::Instant since;
+    std::string reason;
+    bool is_reported = false;
+  };
+
+  [[nodiscard]] std::set<model::ShardId> assigned(const std::set<model::ShardId>& here) const;
+  [[nodiscard]] bool is_salvaged(model::ShardId shard) const;
+  // Deletes a replica that is not assigned to this node, or notes why it stays.
+  void release(model::ShardId shard, const std::map<model::ShardId, Kept>& kept_before);
   // A copy here that lags will need the keys of one that the directory does not know any more.
   [[nodiscard]] bool is_needed(model::ShardId merged, const model::Directory& directory) const;
   [[nodiscard]] bool may_be_given_again(model::ShardId shard) const;
@@ -88,6 +105,8 @@ class CopyKeeper {
   std::unique_ptr<port::Timer> campaigns_timer_;
   std::vector<model::ShardId> going_;  // silent: deleted if the next directory says so, too
   std::map<model::ShardId, base::Instant> closed_;  // of a database that has left them; stay until
+  std::map<model::ShardId, Kept> kept_;
+  std::set<model::KeyspaceId> listed_;  // of salvaged replicas, as seen in any directory
   bool waits_ = false;
   base::Instant deaf_until_ = base::Instant::never();
 };

@@ -234,6 +234,17 @@ void DirectoryAccess::read_pages(OnRead on_read) {
 
 void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& change,
                              OnDone on_done) {
+  const replica::Replica* home = store_.find(model::kHomeShard);
+  auto writing = std::make_unique<Writing>(*this, std::move(on_done));
+  writing->command = base::Buffer::take(change_command(
+      now, change, home == nullptr ? model::kClusterVersionFirst : home->cluster_version()));
+  Writing& begun = *writing;
+  calls_.push_back(std::move(writing));
+  session_->submit(begun);
+}
+
+std::string change_command(const ReadDirectory& now, const DirectoryChange& change,
+                           model::ClusterVersion version) {
   codec::CommandBuilder command;
   command.add({.code = codec::OpCode::check_version,
                .keyspace = model::kDirectoryKeyspace,
@@ -245,9 +256,8 @@ void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& ch
                  .key = key,
                  .value = value});
   };
-  const replica::Replica* home = store_.find(model::kHomeShard);
   std::string head = codec::encode_directory_head(now.directory);
-  if (home != nullptr && home->cluster_version() >= model::kClusterVersionOrders) {
+  if (version >= model::kClusterVersionOrders) {
     codec::DirectoryStep step{.before = now.version, .keys = {}};
     for (const auto& [key, value] : change.records()) {
       step.keys.push_back(key);
@@ -265,18 +275,18 @@ void DirectoryAccess::change(const ReadDirectory& now, const DirectoryChange& ch
           {.code = codec::OpCode::remove, .keyspace = model::kDirectoryKeyspace, .key = key});
     }
   }
-  auto writing = std::make_unique<Writing>(*this, std::move(on_done));
-  writing->command = base::Buffer::take(command.take());
-  Writing& begun = *writing;
-  calls_.push_back(std::move(writing));
-  session_->submit(begun);
+  return command.take();
 }
 
 std::optional<ReadDirectory> local_directory(replica::Replica& home) {
+  return local_directory(home.state_machine());
+}
+
+std::optional<ReadDirectory> local_directory(kv::StateMachine& home) {
   Pages pages;
   for (;;) {
     std::string results;
-    if (!home.state_machine().read(page_command(pages.next()), results).has_value()) {
+    if (!home.read(page_command(pages.next()), results).has_value()) {
       return std::nullopt;
     }
     const base::Result<bool> more = pages.add(results);

@@ -107,8 +107,13 @@ class DirectoryAccess {
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
+// The command that DirectoryAccess::change() sends to a home shard of this cluster version.
+[[nodiscard]] std::string change_command(const ReadDirectory& now, const DirectoryChange& change,
+                                         model::ClusterVersion version);
+
 // All of it, as LocalDirectory; none when it cannot be read now.
 [[nodiscard]] std::optional<ReadDirectory> local_directory(replica::Replica& home);
+[[nodiscard]] std::optional<ReadDirectory> local_directory(kv::StateMachine& home);
 // Its version alone: a look that costs next to nothing.
 [[nodiscard]] std::uint64_t local_directory_version(replica::Replica& home);
 

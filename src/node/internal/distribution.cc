@@ -51,15 +51,18 @@ Distribution::Distribution(const Parts& parts)
       router_(parts.executor, shards_, parts.transport, parts.router),
       local_(parts.store),
       directory_(parts.executor, router_, parts.store, local_),
+      checkpoints_(parts.executor, parts.store),
       copies_({.executor = parts.executor,
                .store = parts.store,
+               .report_of = [this](model::ShardId shard) { return reports_.lately(shard); },
                .log = log_,
                .self = parts.self,
                .state = parts.state}),
+      adoption_({parts.store, directory_, log_, parts.self}),
       appointments_({parts.executor, parts.store, directory_, log_, parts.self.node}),
-      parted_(
-          {parts.executor, parts.store, parts.wal, parts.files, directory_, log_, parts.self.node},
-          [this] { followed_ = 0; }),
+      parted_({parts.executor, parts.store, parts.wal, parts.files, directory_, log_,
+               parts.self.node, reports_},
+              [this] { followed_ = 0; }),
       versions_(parts.store),
       histories_({parts.executor, parts.store, router_, directory_}),
       orders_(parts.executor, parts.store),
@@ -87,6 +90,8 @@ Distribution::Distribution(const Parts& parts)
                    .log = log_,
                    .self = parts.self.node,
                    .dead_after = parts.dead_after}),
+      voters_({parts.executor, parts.store, router_, log_, parts.self.node, parts.dead_after,
+               [this](model::NodeId node) { return controller_.silence_of(node); }}),
       frozen_(
           {.executor = parts.executor,
            .store = parts.store,
@@ -136,6 +141,11 @@ void Distribution::begin(Admin& admin) {
   merger_.begin(admin);
   controller_.begin(admin);
   frozen_.begin(admin);
+  admin.set_voter_policy(voters_);
+  voters_.begin();
+  if (const std::shared_ptr<const ReadDirectory> stored = local_.read(); stored != nullptr) {
+    checkpoints_.begin(*stored);
+  }
   look();
 }
 
@@ -210,6 +220,8 @@ void Distribution::stop() {
     early.on_reply(base::fail(base::ErrorCode::shutting_down));
   }
   controller_.stop();
+  voters_.stop();
+  checkpoints_.stop();
   recovery_.stop();
   frozen_.stop();
   merger_.stop();
@@ -324,6 +336,7 @@ void Distribution::route() {
     return;
   }
   routed_ = read->version;
+  checkpoints_.on_directory(*read);
   histories_.on_directory(read->directory);
   appointments_.on_directory(read->directory);
   rings_.on_directory(read->directory);
@@ -363,11 +376,16 @@ void Distribution::follow() {
     }
     reading_ = false;
     if (read.has_value()) {
-      followed_ = read->version;
+      const bool is_new = std::exchange(followed_, read->version) != read->version;
+      adoption_.follow(*read);
       appointments_.on_directory(read->directory);
       copies_.follow(std::move(read->directory));
       appointments_.tell_copies();
-      reports_.on_change();
+      // This restarts the round of reports. Done twice a second while a replica is kept, it would
+      // never let a round over many shards reach its end.
+      if (is_new) {
+        reports_.on_change();
+      }
     }
   });
 }

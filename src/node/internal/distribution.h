@@ -6,12 +6,14 @@
 #pragma once
 
 #include "leaderless/service.h"
+#include "node/internal/adoption.h"
 #include "node/internal/appointments.h"
 #include "node/internal/controller.h"
 #include "node/internal/copy_answers.h"
 #include "node/internal/copy_keeper.h"
 #include "node/internal/cut_counts.h"
 #include "node/internal/directory_access.h"
+#include "node/internal/directory_checkpoints.h"
 #include "node/internal/frozen_shards.h"
 #include "node/internal/history_keeper.h"
 #include "node/internal/history_requests.h"
@@ -25,6 +27,7 @@
 #include "node/internal/replica_shard.h"
 #include "node/internal/ring_keeper.h"
 #include "node/internal/shard_reports.h"
+#include "node/internal/voter_keeper.h"
 #include "placement/overview.h"
 #include "router/cluster_router.h"
 
@@ -75,6 +78,8 @@ class Distribution {
   [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
   [[nodiscard]] CutCounts& cut_counts() { return cut_counts_; }
   [[nodiscard]] std::uint64_t lost_writes() const { return parted_.lost_writes(); }
+  // As CopyKeeper::kept().
+  [[nodiscard]] std::map<model::ShardId, std::string> kept() const { return copies_.kept(); }
   // Told whenever the router has got another map.
   std::function<void()> on_routed;
   // By what this node hears, whether it controls or not.
@@ -120,7 +125,9 @@ class Distribution {
   router::ClusterRouter router_;
   LocalDirectory local_;
   DirectoryAccess directory_;
+  DirectoryCheckpoints checkpoints_;
   CopyKeeper copies_;
+  Adoption adoption_;
   Appointments appointments_;
   PartedCopies parted_;
   PieceVersions versions_;
@@ -130,6 +137,7 @@ class Distribution {
   ShardRecovery recovery_;
   Merger merger_;
   Controller controller_;
+  VoterKeeper voters_;
   FrozenShards frozen_;
   RingKeeper rings_;
   KeyspaceRequests requests_;

@@ -1,6 +1,7 @@
 #include "node/internal/member_changes.h"
 
 #include "node/cluster.h"
+#include "protocol/core/membership.h"
 #include "replica/membership_target.h"
 
 #include <fmt/format.h>
@@ -27,12 +28,6 @@ std::shared_ptr<const model::Configuration> with_member(const model::Configurati
     }
   }
   return target;
-}
-
-base::Result<replica::Target> target_of(const AdminRequest& request,
-                                        const model::Configuration& now, model::NodeId node) {
-  return request.op == AdminOp::member_promote ? replica::with_promoted(now, node)
-                                               : replica::without(now, node);
 }
 
 base::Error refusal(std::string why) { return {base::ErrorCode::invalid_argument, std::move(why)}; }
@@ -99,6 +94,13 @@ std::string lag_of(const model::Member& member, model::LogIndex upto,
       member.name, upto - peer->match);
 }
 
+bool is_membership_changing(replica::Replica& replica) {
+  const std::shared_ptr<const model::Configuration> applied =
+      replica.state_machine().configuration();
+  const model::Configuration& newest = replica.protocol().configuration();
+  return applied == nullptr || *applied != newest || newest.is_joint();
+}
+
 struct MemberChanges::Pending {
   AdminRequest request;
   OnReply on_reply;
@@ -106,6 +108,7 @@ struct MemberChanges::Pending {
   base::Instant deadline;
   std::set<model::NodeId> silent;
   std::size_t waiting = 0;
+  bool is_pinned = false;
 };
 
 MemberChanges::MemberChanges(Parts parts, Ask ask)
@@ -139,18 +142,35 @@ void MemberChanges::carry_out(const AdminRequest& request, OnReply on_reply) {
     on_reply(base::fail(base::ErrorCode::not_found, "no member is named '" + request.name + "'"));
     return;
   }
-  if (request.op != AdminOp::transfer) {
-    if (auto target = target_of(request, now, member->id); !target.has_value()) {
+  auto pending = std::make_shared<Pending>();
+  pending->request = request;
+  // A joint configuration may be the controller's doing; judge() waits for its end.
+  if (request.op != AdminOp::transfer && !(now.is_joint() && manages_voters())) {
+    if (auto target = target_of(*pending, *member); !target.has_value()) {
       on_reply(std::unexpected(std::move(target).error()));
       return;
     }
   }
-  auto pending = std::make_shared<Pending>();
-  pending->request = request;
   pending->on_reply = std::move(on_reply);
   pending->upto = replica.protocol().commit_index();
   pending->deadline = parts_.executor.now() + kPatience;
   ask_all(pending);
+}
+
+base::Result<replica::Target> MemberChanges::target_of(const Pending& pending,
+                                                       const model::Member& member) const {
+  const model::Configuration& now = leading()->protocol().configuration();
+  if (pending.request.op == AdminOp::member_promote) {
+    // The controller may have been faster than a script that adds a node and promotes it.
+    const bool is_done = manages_voters() && !now.is_joint() &&
+                         protocol::find_member(now.voters, member.id) != nullptr;
+    return is_done ? std::make_shared<const model::Configuration>(now)
+                   : replica::with_promoted(now, member.id);
+  }
+  OSTRAKA_ASSIGN(const replica::Target target, replica::without(now, member.id));
+  const model::NodeId successor =
+      manages_voters() ? voters_->successor_of(member.id, pending.silent) : model::NodeId();
+  return successor.is_none() ? target : replica::with_promoted(*target, successor);
 }
 
 void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
@@ -182,7 +202,7 @@ void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
 
 // Anything may have changed since the members were asked.
 void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
-  const replica::Replica* replica = leading();
+  replica::Replica* replica = leading();
   if (replica == nullptr) {
     pending->on_reply(base::fail(base::ErrorCode::not_leader));
     return;
@@ -194,7 +214,8 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
     return;
   }
   std::string why = obstacle(*pending, *member, *replica);
-  if (!why.empty() && parts_.executor.now() < pending->deadline) {
+  const bool must_wait = !why.empty() || (manages_voters() && is_membership_changing(*replica));
+  if (must_wait && parts_.executor.now() < pending->deadline) {
     delayed_.push_back(pending);
     look_again_->arm(parts_.executor.now() + kAskAgain);
     return;
@@ -205,9 +226,27 @@ void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
   }
   if (pending->request.op == AdminOp::transfer) {
     transfer(*pending, *member);
+  } else if (pending->request.op == AdminOp::member_promote && manages_voters() &&
+             !pending->is_pinned) {
+    pin(pending, member->id);
   } else {
     change(*pending, *member);
   }
+}
+
+// Before the promotion, so that the controller never sees this voter without its pin.
+void MemberChanges::pin(const std::shared_ptr<Pending>& pending, model::NodeId voter) {
+  voters_->pin(voter, [this, alive = std::weak_ptr<bool>(alive_), pending](base::Status pinned) {
+    if (alive.expired()) {
+      return;
+    }
+    if (!pinned.has_value()) {
+      pending->on_reply(std::unexpected(std::move(pinned).error()));
+      return;
+    }
+    pending->is_pinned = true;
+    ask_all(pending);
+  });
 }
 
 // Empty when nothing is in the way.
@@ -225,7 +264,7 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
   if (pending.request.op == AdminOp::transfer) {
     return {};
   }
-  const base::Result<replica::Target> target = target_of(pending.request, now, member.id);
+  const base::Result<replica::Target> target = target_of(pending, member);
   const std::string why = target.has_value() ? objection_to(now, **target, pending.silent) : "";
   return why.empty() && pending.request.op == AdminOp::member_remove && need_
              ? need_(member, pending.silent)
@@ -234,9 +273,13 @@ std::string MemberChanges::obstacle(const Pending& pending, const model::Member&
 
 void MemberChanges::change(Pending& pending, const model::Member& member) {
   const model::Configuration& now = leading()->protocol().configuration();
-  base::Result<replica::Target> target = target_of(pending.request, now, member.id);
+  base::Result<replica::Target> target = target_of(pending, member);
   if (!target.has_value()) {
     pending.on_reply(std::unexpected(std::move(target).error()));
+    return;
+  }
+  if (**target == now && !is_membership_changing(*leading())) {
+    pending.on_reply(std::string());
     return;
   }
   commit(*target, std::move(pending.on_reply));
@@ -298,18 +341,19 @@ void MemberChanges::add(const AdminRequest& request, OnReply on_reply) {
 }
 
 void MemberChanges::commit(std::shared_ptr<const model::Configuration> target, OnReply on_reply) {
-  leading()->change_membership(std::move(target), /*joint=*/false,
-                               [done = std::move(on_reply)](base::Status status) mutable {
-                                 if (status.has_value()) {
-                                   done(std::string());
-                                   return;
-                                 }
-                                 if (status.error().code == base::ErrorCode::membership_pending) {
-                                   status.error().context =
-                                       "one at a time, ask again when it is done";
-                                 }
-                                 done(std::unexpected(std::move(status).error()));
-                               });
+  const bool joint =
+      protocol::difference(leading()->protocol().configuration().voters, target->voters) > 1;
+  leading()->change_membership(
+      std::move(target), joint, [done = std::move(on_reply)](base::Status status) mutable {
+        if (status.has_value()) {
+          done(std::string());
+          return;
+        }
+        if (status.error().code == base::ErrorCode::membership_pending) {
+          status.error().context = "one at a time, ask again when it is done";
+        }
+        done(std::unexpected(std::move(status).error()));
+      });
 }
 
 void MemberChanges::announce(model::NodeId node, model::Incarnation incarnation) {

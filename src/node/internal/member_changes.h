@@ -40,6 +40,25 @@ inline constexpr std::uint32_t kNodeIdMax = 65'535;
 [[nodiscard]] std::string lag_of(const model::Member& member, model::LogIndex upto,
                                  const protocol::ProtocolStatus& leader);
 
+// True until the newest configuration is applied and is not joint.
+[[nodiscard]] bool is_membership_changing(replica::Replica& replica);
+
+// What operators' changes need from the automatic management of voters (voter_keeper.h).
+class VoterPolicy {
+ public:
+  VoterPolicy() = default;
+  VoterPolicy(const VoterPolicy&) = delete;
+  VoterPolicy& operator=(const VoterPolicy&) = delete;
+  virtual ~VoterPolicy() = default;
+  // This node leads and the cluster version allows it. The other calls require this.
+  [[nodiscard]] virtual bool is_active() const = 0;
+  // The learner that gets the vote of `removed` in the same change; none when nobody does.
+  [[nodiscard]] virtual model::NodeId successor_of(model::NodeId removed,
+                                                   const std::set<model::NodeId>& silent) const = 0;
+  // Records durably that an operator wants this member to vote.
+  virtual void pin(model::NodeId voter, std::move_only_function<void(base::Status)> on_done) = 0;
+};
+
 class MemberChanges {
  public:
   using OnReply = std::move_only_function<void(base::Result<std::string>)>;
@@ -65,6 +84,8 @@ class MemberChanges {
   // Writes the incarnation of a member into the membership, if it is not there.
   void announce(model::NodeId node, model::Incarnation incarnation);
   void set_need(Need need) { need_ = std::move(need); }
+  // Must stay valid while requests are handled.
+  void set_voter_policy(VoterPolicy& policy) { voters_ = &policy; }
   void stop();
 
  private:
@@ -75,6 +96,10 @@ class MemberChanges {
   void judge(const std::shared_ptr<Pending>& pending);
   [[nodiscard]] std::string obstacle(const Pending& pending, const model::Member& member,
                                      const replica::Replica& replica) const;
+  [[nodiscard]] bool manages_voters() const { return voters_ != nullptr && voters_->is_active(); }
+  [[nodiscard]] base::Result<std::shared_ptr<const model::Configuration>> target_of(
+      const Pending& pending, const model::Member& member) const;
+  void pin(const std::shared_ptr<Pending>& pending, model::NodeId voter);
   void change(Pending& pending, const model::Member& member);
   void transfer(Pending& pending, const model::Member& member);
   void commit(std::shared_ptr<const model::Configuration> target, OnReply on_reply);
@@ -82,6 +107,7 @@ class MemberChanges {
   Parts parts_;
   Ask ask_;
   Need need_;
+  VoterPolicy* voters_ = nullptr;
   std::vector<std::shared_ptr<Pending>> delayed_;  // by an obstacle that may pass
   std::unique_ptr<port::Timer> look_again_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);

@@ -4,6 +4,7 @@
 #include "base/planted_bug.h"
 #include "gateway/resp/script_runner.h"
 #include "node/cluster.h"
+#include "node/internal/contribution.h"
 #include "node/internal/engine_choice.h"
 #include "node/internal/http_routes.h"
 #include "node/internal/start_room.h"
@@ -30,7 +31,7 @@ base::Status refuse_foreign_files(port::FileSystem& files) {
   OSTRAKA_ASSIGN(const std::vector<std::string> names, files.list("."));
   std::string foreign;
   for (const std::string& name : names) {
-    if (name == "IDENTITY" || name == "wal") {
+    if (name == "IDENTITY" || name == "wal" || name == kContributionMarker) {
       return {};  // ours, whole or not
     }
     if (std::ranges::find(kFresh, name) == kFresh.end()) {
@@ -123,6 +124,12 @@ base::Status Node::Impl::begin_fresh() {
     joining_.begin();
     return {};
   }
+  OSTRAKA_ASSIGN(const bool contributes, context_.environment.files.exists(kContributionMarker));
+  if (contributes) {
+    return base::fail(base::ErrorCode::identity_mismatch,
+                      "the data directory holds replicas for a recovered cluster ('ostraka recover "
+                      "--contribute'): start with --join and the address of one of its members");
+  }
   OSTRAKA_TRY(initialise());
   return open();
 }
@@ -180,6 +187,7 @@ base::Status Node::Impl::keep_identity() {
 }
 
 base::Status Node::Impl::open() {
+  OSTRAKA_TRY(unmark_contribution(context_.environment.files));
   OSTRAKA_TRY(open_storage());
   OSTRAKA_TRY(open_transport());
   build_parts();

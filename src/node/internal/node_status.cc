@@ -2,6 +2,7 @@
 
 #include "base/metrics_text.h"
 #include "node/internal/json_text.h"
+#include "node/internal/voter_plan.h"
 #include "peer/metrics.h"
 
 #include <fmt/format.h>
@@ -101,6 +102,8 @@ void shared_gauge(MetricsText& out, std::string_view name, std::string_view help
 
 void copy_metrics(const NodeFacts& facts, MetricsText& out) {
   gauge(out, "ostraka_shard_copies", "Shards of keyspaces with a copy here", facts.shards.copies);
+  gauge(out, "ostraka_replicas_kept", "Unassigned replicas kept here because they may be the last",
+        std::uint64_t{facts.kept.size()});
   gauge(out, "ostraka_shards_led", "Of these, led by this node", facts.shards.led);
   gauge(out, "ostraka_shards_asleep", "Of these, not used lately", facts.shards.asleep);
   gauge(out, "ostraka_shards_without_leader", "Shards of the cluster of which no leader is heard",
@@ -276,6 +279,24 @@ void command_metrics(const gateway::resp::Statistics& redis, MetricsText& out) {
   }
 }
 
+Json warnings_about(const Json& nodes) {
+  Json warnings = Json::array();
+  std::size_t voters = 0;
+  std::size_t reachable = 0;
+  for (const Json& node : nodes) {
+    const bool votes = node["voter"] == true;
+    voters += votes ? 1 : 0;
+    reachable += votes && node.value("reachable", Json()) == true ? 1 : 0;
+    if (const Json warning = node.value("kept_warning", Json()); warning.is_string()) {
+      warnings.push_back(warning);
+    }
+  }
+  if (std::string warning = voter_warning(nodes.size(), voters, reachable); !warning.empty()) {
+    warnings.push_back(std::move(warning));
+  }
+  return warnings;
+}
+
 }  // namespace
 
 std::string role_text(const replica::Status& status) {
@@ -326,6 +347,14 @@ std::string local_status_json(const NodeFacts& facts) {
       out["consistency_detail"] = facts.consistency.detail;
     }
     out["quarantined"] = facts.consistency.quarantined;
+  }
+  if (!facts.kept.empty()) {
+    const auto& [shard, reason] = *facts.kept.begin();
+    out["kept_replicas"] = facts.kept.size();
+    out["kept_warning"] = fmt::format(
+        "{} keeps its unassigned replica of shard {}, which may be the last one: {}{}", facts.name,
+        shard.value(), reason,
+        facts.kept.size() == 1 ? "" : fmt::format(" ({} more in its log)", facts.kept.size() - 1));
   }
   out["version"] = facts.version;
   out["cluster_version"] = facts.cluster_version.value();
@@ -397,6 +426,9 @@ std::string cluster_status_json(const std::string& leader, const std::vector<Nod
            {"cluster_version", version}};
   if (!waiting_for.empty()) {
     out["waiting_for"] = waiting_for;
+  }
+  if (Json warnings = warnings_about(out["nodes"]); !warnings.empty()) {
+    out["warnings"] = std::move(warnings);
   }
   return to_text(out);
 }

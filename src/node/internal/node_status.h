@@ -14,6 +14,7 @@
 #include "router/node_router.h"
 #include "store/store.h"
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -61,6 +62,7 @@ struct NodeFacts {
     std::uint64_t short_of_backups = 0;
     std::uint64_t lost_writes = 0;  // answered here, since the start
   } shards;
+  std::map<model::ShardId, std::string> kept;  // as CopyKeeper::kept()
   std::vector<peer::PeerConnectionStatus> peers;
   std::uint64_t free_disk_bytes = 0;
   ProcessUsage process;
@@ -77,6 +79,7 @@ struct NodeAnswer {
 };
 // {"leader":…,"engine":…,"nodes":[…],"cluster_version":…}: lag is counted from the highest commit
 // index that any node told; the version is the highest told, 1 of nodes that know of none.
+// "warnings", if there are any, lists too few voters and replicas that nodes keep.
 // `waiting_for`: as the node that is asked sees it; empty while there is a leader.
 [[nodiscard]] std::string cluster_status_json(const std::string& leader,
                                               const std::vector<NodeAnswer>& answers,

@@ -65,7 +65,7 @@ void PartedCopies::look_at(const std::vector<model::ShardId>& shards) {
       continue;
     }
     const protocol::ProtocolStatus status = copy->protocol().status();
-    if (!status.parted_behind.has_value()) {
+    if (!status.parted_behind.has_value() || !has_other_primary(shard)) {
       continue;
     }
     // Of what came by a snapshot there is no log here: the node that answered it has one.
@@ -78,6 +78,12 @@ void PartedCopies::look_at(const std::vector<model::ShardId>& shards) {
     read_on();
     return;
   }
+}
+
+// If the new primary is gone as well, the replica here may be the last one.
+bool PartedCopies::has_other_primary(model::ShardId shard) const {
+  const HeardShard* heard = parts_.reports.lately(shard);
+  return heard != nullptr && heard->leader != parts_.self;
 }
 
 void PartedCopies::read_on() {
@@ -153,6 +159,9 @@ void PartedCopies::finish() {
   const replica::Replica* copy = parts_.store.find(work.shard);
   if (copy == nullptr || !copy->protocol().status().parted_behind.has_value()) {
     return;  // moved away meanwhile
+  }
+  if (!has_other_primary(work.shard)) {
+    return;
   }
   lost_writes_ += work.lost.count;
   const std::string loss =

@@ -10,6 +10,7 @@
 #include "model/directory.h"
 #include "node/environment.h"
 #include "node/internal/directory_access.h"
+#include "node/internal/shard_reports.h"
 #include "port/executor.h"
 #include "port/file_system.h"
 #include "port/log_store.h"
@@ -33,6 +34,7 @@ class PartedCopies {
     DirectoryAccess& directory;
     Log& log;
     model::NodeId self;
+    const ShardReports& reports;
   };
 
   PartedCopies(const Parts& parts, std::function<void()> on_deleted);
@@ -48,6 +50,7 @@ class PartedCopies {
   template <typename Then>
   [[nodiscard]] auto while_working(Then then);
 
+  [[nodiscard]] bool has_other_primary(model::ShardId shard) const;
   void read_on();
   void write(std::string lines);
   void report();

@@ -179,6 +179,7 @@ NodeFacts Reporting::node_facts() const {
     }
   }
   facts.waiting_for = whom_it_waits_for();
+  facts.kept = parts.distribution->kept();
   facts.store = parts.store->status();
   facts.consistency = parts.checks->facts();
   facts.log = parts.log->stats();

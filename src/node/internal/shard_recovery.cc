@@ -165,10 +165,13 @@ void ShardRecovery::finish(Search& search) {
     recover(search, all);
     return;
   }
+  const auto name_of = [this](model::NodeId node) {
+    const std::string name = admin_->name_of(node);  // empty for a node that was removed
+    return name.empty() ? fmt::format("node {}", node.value()) : name;
+  };
   Json list = Json::array();
   for (const LostShard& lost : all) {
-    list.push_back(view_of(lost, search.now.directory, search.silence,
-                           [this](model::NodeId node) { return admin_->name_of(node); }));
+    list.push_back(view_of(lost, search.now.directory, search.silence, name_of));
   }
   search.on_reply(to_text(Json{{"lost", std::move(list)}}));
 }

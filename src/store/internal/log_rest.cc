@@ -42,10 +42,4 @@ base::Status LogRest::prepare_absorb(model::ShardId right, model::LogIndex froze
              : base::fail(base::ErrorCode::busy, "a shard that was merged is not here yet");
 }
 
-void LogRest::on_absorbed(model::ShardId right) {
-  if (replica::Replica* copy = context_.find(right)) {
-    copy->state_machine().let_go();
-  }
-}
-
 }  // namespace ostraka::store

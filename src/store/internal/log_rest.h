@@ -8,7 +8,6 @@
 #include "kv/state_machine.h"
 #include "model/ids.h"
 #include "port/log_store.h"
-#include "store/internal/context.h"
 
 #include <cstdint>
 #include <functional>
@@ -23,7 +22,11 @@ class LogRest final : public kv::ApplyListener {
   enum class Right : std::uint8_t { frozen, coming, never };
   using Look = std::function<Right(model::ShardId right, model::LogIndex frozen_at)>;
 
-  LogRest(Context& context, Look look) : context_(context), look_(std::move(look)) {}
+  // The keys of `right` now belong to the shard whose log is applied.
+  using OnAbsorbed = std::function<void(model::ShardId right)>;
+
+  LogRest(Look look, OnAbsorbed on_absorbed)
+      : look_(std::move(look)), on_absorbed_(std::move(on_absorbed)) {}
 
   // May be called again after an error. Errors: busy (another shard's copy is coming, or the engine
   // takes no writes), those of StateMachine::apply().
@@ -39,10 +42,10 @@ class LogRest final : public kv::ApplyListener {
   void on_split(model::ShardId child) override { children_.push_back(child); }
   [[nodiscard]] base::Status prepare_absorb(model::ShardId right,
                                             model::LogIndex frozen_at) override;
-  void on_absorbed(model::ShardId right) override;
+  void on_absorbed(model::ShardId right) override { on_absorbed_(right); }
 
-  Context& context_;
   Look look_;
+  OnAbsorbed on_absorbed_;
   std::vector<model::ShardId> children_;
   bool is_void_ = false;  // the entry wants a shard that nobody can absorb any more
 };

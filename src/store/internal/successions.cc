@@ -208,9 +208,13 @@ base::Status Successions::apply_and_succeed(Running& running) {
   if (loaded.index.is_none()) {
     return {};  // only the flush failed before
   }
-  LogRest rest(context_, [this](model::ShardId right, model::LogIndex frozen_at) {
-    return look_at(right, frozen_at);
-  });
+  LogRest rest(
+      [this](model::ShardId right, model::LogIndex frozen_at) { return look_at(right, frozen_at); },
+      [this](model::ShardId right) {
+        if (replica::Replica* copy = context_.find(right)) {
+          copy->state_machine().let_go();
+        }
+      });
   OSTRAKA_TRY(rest.apply(state, running.rest));
   const bool is_absorbed = state.freeze().has_value() && state.freeze()->absorbed;
   if (!is_absorbed && (running.successor.is_none() || awaits_left(state))) {

@@ -1,0 +1,65 @@
+// Preserves the replicas of keyspace shards on a stopped node whose log is about to be removed
+// (`ostraka recover`).
+//
+// Each log is applied to its end, splits and merges included. Then each replica gets an empty
+// configuration, which marks it as salvaged: it belongs to no group and serves nothing until the
+// new cluster adopts it (docs/design/0029-last-replica.md). An interrupted run can be repeated.
+//
+// Threads: one reactor. Ownership: the engine and this object outlive carry_out().
+#pragma once
+
+#include "base/result.h"
+#include "base/time.h"
+#include "kv/state_machine.h"
+#include "model/ids.h"
+#include "port/engine.h"
+#include "port/log_store.h"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace ostraka::store {
+
+[[nodiscard]] bool is_salvaged(const kv::StateMachine& state);
+
+class PieceSalvage {
+ public:
+  using OnDone = std::move_only_function<void(base::Status)>;
+  // The log time of the newest write of each replica.
+  using Found = std::map<model::ShardId, base::WallTime>;
+
+  // `keeps_slots`: of the cluster's replication engine.
+  PieceSalvage(port::Engine& engine, bool keeps_slots)
+      : engine_(engine), keeps_slots_(keeps_slots) {}
+
+  // Blocking; changes nothing. `guest_log` is a log that belongs to no shard.
+  // Errors: corruption, format_unknown, io_error.
+  [[nodiscard]] base::Result<Found> examine(port::LogStore& log, model::ShardId guest_log);
+  // After examine(), once. Calls back on the reactor when everything is durable.
+  void carry_out(OnDone on_done);
+
+ private:
+  struct Piece {
+    // Set while the shard has no state: the split that creates it is in its parent's log.
+    std::optional<port::RecoveredLog> waiting_log;
+    std::vector<port::LogEntry> unapplied;
+  };
+
+  [[nodiscard]] kv::StateMachine state_of(model::ShardId shard) const;
+  [[nodiscard]] base::Status take_log(model::ShardId shard, const kv::AppliedState& applied,
+                                      port::RecoveredLog log);
+  [[nodiscard]] base::Result<bool> advance(model::ShardId shard, bool skips_blocked_merge);
+  [[nodiscard]] base::Result<bool> advance_all(bool skips_blocked_merge);
+  [[nodiscard]] base::Status apply_logs();
+  [[nodiscard]] base::Status mark_replicas();
+
+  port::Engine& engine_;
+  bool keeps_slots_;
+  std::map<model::ShardId, Piece> pieces_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::store
