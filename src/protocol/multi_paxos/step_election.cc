@@ -29,7 +29,11 @@ void MultiPaxos::on_election_timer() {
     postpone_election(parts_.promise.until);
     return;
   }
-  if (!may_campaign()) {
+  if (role_ == Role::learner && !leader_.is_none() &&
+      now_ - election.heard_leader >= settings_.election_timeout_min) {
+    // A learner never campaigns, so nothing else makes it forget a leader that has gone silent.
+    become_follower({});
+  } else if (!may_campaign()) {
     restart_election_period();
   } else if (planted(base::PlantedBug::paxos_no_pre_prepare)) {
     start_phase1(nullptr);

@@ -30,7 +30,11 @@ void Raft::on_election_timer() {
     postpone_election(parts_.promise.until);
     return;
   }
-  if (!may_campaign()) {
+  if (role_ == Role::learner && !may_campaign() && !leader_.is_none() &&
+      now_ - election.heard_leader >= settings_.election_timeout_min) {
+    // A learner never campaigns, so nothing else makes it forget a leader that has gone silent.
+    become_follower(hard_.term, {});
+  } else if (!may_campaign()) {
     restart_election_period();
   } else if (planted(base::PlantedBug::raft_no_prevote)) {
     start_election(nullptr);
