@@ -7,6 +7,7 @@ ostraka_module(
     internal/client_session.cc
     internal/context.cc
     internal/coordinator.cc
+    internal/forwarding.cc
     internal/gatherer.cc
     internal/gossip.cc
     internal/hand_off.cc

@@ -6,6 +6,7 @@
 #include "base/budget.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "model/cluster_version.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "peer/transport.h"
@@ -35,6 +36,7 @@ class Host {
   virtual ~Host() = default;
   // Of the cluster; empty while they are not known.
   [[nodiscard]] virtual const std::vector<model::Member>& members() const = 0;
+  [[nodiscard]] virtual model::ClusterVersion cluster_version() const = 0;
   // For stamps and deadlines: the clock of the node, unless the node has found that wrong.
   [[nodiscard]] virtual base::WallTime wall() = 0;
   // Makes all that the engine has durable. Never calls back from within.

@@ -31,7 +31,7 @@ base::Result<GatheredPage> GatheredPage::at(base::ByteView position, base::ByteV
 
 std::uint32_t GatheredPage::first_partition() const { return leaf_at(begin_) / kLeavesOfPartition; }
 
-base::Status GatheredPage::add(base::ByteView pairs, base::ByteView stopped) {
+base::Status GatheredPage::add(base::ByteView pairs, base::ByteView stopped, std::int64_t now_ms) {
   const auto all = pairs_in(pairs);
   if (!all.has_value() || (!stopped.empty() && stopped <= begin_)) {
     return base::fail(base::ErrorCode::malformed, "records of a leaderless keyspace");
@@ -42,7 +42,7 @@ base::Status GatheredPage::add(base::ByteView pairs, base::ByteView stopped) {
   }
   for (const Pair& pair : *all) {
     OSTRAKA_ASSIGN(Record record, decode_record(pair.value));
-    merge(records_[std::string(pair.key)], std::move(record), rule_);
+    merge_at(records_[std::string(pair.key)], std::move(record), rule_, now_ms);
   }
   return {};
 }

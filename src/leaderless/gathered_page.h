@@ -32,7 +32,7 @@ class GatheredPage {
 
   // `pairs`: positions and records, all that a node was asked for up to `stopped`; empty: up to the
   // end. Errors: malformed, format_unknown.
-  [[nodiscard]] base::Status add(base::ByteView pairs, base::ByteView stopped);
+  [[nodiscard]] base::Status add(base::ByteView pairs, base::ByteView stopped, std::int64_t now_ms);
   // Tombstones are left out.
   void write(std::vector<std::string> absent, codec::ResultWriter& results) const;
 

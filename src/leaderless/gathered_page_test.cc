@@ -41,7 +41,7 @@ class GatheredPages : public ::testing::Test {
     for (const auto& [position, record] : records) {
       append_pair(pairs, position, encode(record));
     }
-    ASSERT_TRUE(page_.add(pairs, stopped).has_value());
+    ASSERT_TRUE(page_.add(pairs, stopped, 0).has_value());
   }
   Written written() {
     std::string encoded;
@@ -97,7 +97,7 @@ TEST_F(GatheredPages, RefuseWhatWouldNeverEnd) {
     EXPECT_FALSE(GatheredPage::at({}, cursor, model::ConflictRule::siblings).has_value());
   }
   page_ = GatheredPage::at(place(3, "b"), {}, model::ConflictRule::siblings).value();
-  EXPECT_FALSE(page_.add({}, place(3, "b")).has_value());
+  EXPECT_FALSE(page_.add({}, place(3, "b"), 0).has_value());
 }
 
 }  // namespace

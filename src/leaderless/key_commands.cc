@@ -1,5 +1,6 @@
 #include "leaderless/key_commands.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "codec/collection.h"
 #include "codec/resp_number.h"
@@ -269,6 +270,31 @@ bool change_lifetime(const codec::Operation& operation, const Writing& writing, 
   return true;
 }
 
+bool has_expired(const Record& record, std::int64_t now_ms) {
+  return record.lifetime.deadline_ms != 0 && now_ms > record.lifetime.deadline_ms;
+}
+
+// Whether `newer` goes on with the counter of `record`, without a reset that `record` has missed.
+bool continues_counter(const Record& newer, const Record& record) {
+  return std::ranges::any_of(record.tallies, [&newer](const Tally& own) {
+    const auto same = std::ranges::lower_bound(newer.tallies, own.first, {}, &Tally::first);
+    return same != newer.tallies.end() && same->first == own.first &&
+           same->cleared <= own.cleared && same->counted != same->cleared;
+  });
+}
+
+// What `newer` holds as well stays: its TTL was extended in time, and `expired` has missed that.
+void drop_unless_renewed(Record& expired, const Record& newer) {
+  std::erase_if(expired.versions, [&newer](const Version& version) {
+    return !std::ranges::binary_search(newer.versions, version.dot, {}, &Version::dot);
+  });
+  if (!continues_counter(newer, expired)) {
+    for (Tally& tally : expired.tallies) {
+      tally.cleared = tally.counted;
+    }
+  }
+}
+
 }  // namespace
 
 bool is_of_one_key(const codec::Operation& operation) {
@@ -285,6 +311,7 @@ bool is_of_one_key(const codec::Operation& operation) {
 
 bool carry_out(const codec::Operation& operation, const Writing& writing, Record& record,
                codec::ResultWriter& results) {
+  OSTRAKA_ASSERT(is_of_one_key(operation), "the coordinator refuses all other operations");
   if (codec::is_read(operation.code)) {
     answer_read(operation, record, record.is_alive(writing.now_ms), results);
     return false;
@@ -300,6 +327,7 @@ bool carry_out(const codec::Operation& operation, const Writing& writing, Record
 }
 
 std::vector<std::string> shown_values(const Record& record) {
+  OSTRAKA_ASSERT(record.has_content(), "a tombstone has no value to show");
   if (record.versions.empty()) {
     return {shown_value(record)};
   }
@@ -324,6 +352,15 @@ bool bury(Record& record) {
 bool note_expiry(Record& record, std::int64_t now_ms) {
   return record.has_content() && !record.is_alive(now_ms) &&
          std::exchange(record.lifetime.deadline_ms, Lifetime::kOver) != Lifetime::kOver;
+}
+
+std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::int64_t now_ms) {
+  Record& older = into.lifetime < other.lifetime ? into : other;
+  const Record& newer = into.lifetime < other.lifetime ? other : into;
+  if (has_expired(older, now_ms) && !has_expired(newer, now_ms)) {
+    drop_unless_renewed(older, newer);
+  }
+  return merge(into, std::move(other), rule);
 }
 
 bool is_behind_clock(const Record& record, std::int64_t now_ms) {

@@ -47,6 +47,9 @@ bool bury(Record& record);
 // If it has expired by this clock, it now has by every clock. Whatever has set another deadline
 // since, or none, still counts if it arrives before the key is buried. False: nothing has changed.
 bool note_expiry(Record& record, std::int64_t now_ms);
+// merge(), except that what has expired on one side stays dead. The TTL belongs to the whole key,
+// so a plain merge would revive it under the TTL of a write that never saw it.
+std::size_t merge_at(Record& into, Record other, model::ConflictRule rule, std::int64_t now_ms);
 // Whether a write by this clock is later than all of the record, even if it has not read that.
 [[nodiscard]] bool is_behind_clock(const Record& record, std::int64_t now_ms);
 

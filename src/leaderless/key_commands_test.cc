@@ -141,6 +141,50 @@ TEST_F(LeaderlessKeyCommands, ANotedExpiryHoldsByEveryClockAndUndoesNoWriteThatI
   EXPECT_EQ(merged_with(counted_anew), "1");
 }
 
+TEST_F(LeaderlessKeyCommands, AnExpiredValueIsNotRevivedByTheTtlOfAConcurrentWrite) {
+  set_for(here_, 10);
+  add(here_, 95);
+  // Written before the deadline, and merged after it.
+  ++now_ms_;
+  actor_ = Actor(2);
+  run(there_, {.code = OpCode::set, .value = "fresh"});
+  run(there_, {.code = OpCode::remove});
+  now_ms_ += 20;
+  Record other_way = there_;
+  merge_at(other_way, here_, rule_, now_ms_);
+  merge_at(here_, there_, rule_, now_ms_);
+  EXPECT_EQ(here_, other_way);
+  EXPECT_FALSE(here_.has_content());
+  add(here_, 1);
+  EXPECT_EQ(get(here_), "1");
+}
+
+TEST_F(LeaderlessKeyCommands, AReplicaThatMissedAnExtensionOfTheTtlLosesNothing) {
+  set_for(here_, 10);
+  add(here_, 1);
+  there_ = here_;
+  actor_ = Actor(2);
+  add(here_, 100);
+  ++now_ms_;
+  run(there_, {.code = OpCode::persist});
+  now_ms_ += 20;
+  merge_at(here_, there_, rule_, now_ms_);
+  EXPECT_EQ(get(here_), "106");
+}
+
+TEST_F(LeaderlessKeyCommands, ACounterThatBeginsAgainHasNoExpiredShareThatItsWriterMissed) {
+  add(here_, 60);
+  run(here_, {.code = OpCode::expire_in, .deadline_ms = 10});
+  there_ = here_;
+  actor_ = Actor(2);
+  add(there_, 40);
+  now_ms_ += 20;
+  actor_ = Actor(1);
+  add(here_, 1);
+  merge_at(here_, there_, rule_, now_ms_);
+  EXPECT_EQ(get(here_), "1");
+}
+
 TEST_F(LeaderlessKeyCommands, ATombstoneThatReturnsBringsNoDeadline) {
   set_for(there_, 10);
   const Record before = there_;

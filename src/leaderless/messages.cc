@@ -25,7 +25,7 @@ bool take_message(base::Reader& frame, Message& message) {
   const std::uint8_t first = frame.u8();
   const auto kind = static_cast<std::uint8_t>(first & ~kUnhurriedBit);
   if (kind < static_cast<std::uint8_t>(Kind::done) ||
-      kind > static_cast<std::uint8_t>(Kind::gather)) {
+      kind > static_cast<std::uint8_t>(Kind::lease_reply)) {
     return false;
   }
   message.kind = static_cast<Kind>(kind);

@@ -22,7 +22,8 @@ enum class Kind : std::uint8_t {
   gossip = 4,   // body = a packet of SWIM
   // behind an ack: number = its stamp, body = Testimony
   testimony = 5,
-  forward = 6,  // number = level + 256 * ms left, body = a command of one operation
+  // number = level + 256 * ms left, body = a command of one operation, key = kNeedsLease or empty
+  forward = 6,
   // key, number = hash that the asker has -> number = own hash, body = the record if it differs
   read = 7,
   peek = 8,     // the same, answered whether the record is durable or not
@@ -40,7 +41,12 @@ enum class Kind : std::uint8_t {
   // key = position to begin at, number = 0 strays, 1 what is owned, body = members and the end
   // -> body = pairs of position and record, key = where they have stopped short of the end
   gather = 16,
+  // To the node that forwarded a write; from cluster version 4 on. number = id of the `forward`
+  lease_request = 17,
+  lease_reply = 18,  // number = ms for which that node goes on waiting; 0: it has given up
 };
+// Of a forwarded write: its coordinator may only make it while it has a lease from the sender.
+inline constexpr base::ByteView kNeedsLease = "\x01";
 
 struct Message {
   Kind kind = Kind::done;

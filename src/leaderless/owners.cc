@@ -1,5 +1,6 @@
 #include "leaderless/owners.h"
 
+#include "base/assert.h"
 #include "leaderless/merkle_tree.h"
 
 #include <algorithm>
@@ -60,6 +61,7 @@ Owners::Table Owners::make_table(const Layout& layout, const RingShape& shape) c
   Table table{.width = std::min<std::size_t>(shape.replicas, steps.size()), .nodes = {}};
   for (std::uint32_t partition = 0; partition < kPartitions; ++partition) {
     std::vector<model::NodeId> left = preference(partition);
+    OSTRAKA_ASSERT(left.size() >= table.width, "the ring has a distinct node for each replica");
     for (std::size_t count = 0; count < table.width; ++count) {
       const auto clashes = [&](model::NodeId node) {
         return clashes_of(node, Nodes(table.nodes).last(count), steps, shape.spread);

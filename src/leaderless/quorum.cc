@@ -1,5 +1,6 @@
 #include "leaderless/quorum.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 
 #include <algorithm>
@@ -52,6 +53,7 @@ void Quorum::seat(const Owners& owners, std::uint32_t partition, router::Copies 
 }
 
 void Quorum::seat_group(Nodes nodes, std::size_t needed) {
+  OSTRAKA_ASSERT(needed > 0, "a quorum of nobody would acknowledge what no replica has");
   seats_.reserve(nodes.size());
   for (const model::NodeId node : nodes) {
     Seat* const known = find(node);
@@ -59,6 +61,11 @@ void Quorum::seat_group(Nodes nodes, std::size_t needed) {
     seat.groups |= static_cast<std::uint8_t>(1U << groups_);
   }
   needed_.at(groups_++) = needed;
+}
+
+void Quorum::seat_stand_in(model::NodeId node) {
+  OSTRAKA_ASSERT(find(node) == nullptr, "no node counts twice");
+  seats_.push_back({.node = node});
 }
 
 Seat* Quorum::find(model::NodeId node) {
@@ -71,6 +78,7 @@ bool Quorum::needs_only(const Seat& seat) const {
 }
 
 Standing Quorum::standing() const {
+  OSTRAKA_ASSERT(groups_ > 0, "a quorum without owners would count as reached");
   Standing standing;
   for (std::size_t group = 0; group < groups_; ++group) {
     struct Count {

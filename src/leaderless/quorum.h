@@ -47,7 +47,7 @@ class Quorum {
   // For a request of `self` at that level; `usual`: the keyspace's quorum for it.
   void seat(const Owners& owners, std::uint32_t partition, router::Copies level, std::size_t usual,
             model::NodeId self);
-  void seat_stand_in(model::NodeId node) { seats_.push_back({.node = node}); }
+  void seat_stand_in(model::NodeId node);
 
   [[nodiscard]] bool is_sloppy() const { return is_sloppy_; }
   [[nodiscard]] std::span<Seat> seats() { return seats_; }

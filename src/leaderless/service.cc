@@ -1,5 +1,6 @@
 #include "leaderless/service.h"
 
+#include "base/assert.h"
 #include "leaderless/internal/anti_entropy.h"
 #include "leaderless/internal/client_session.h"
 #include "leaderless/internal/context.h"
@@ -128,6 +129,8 @@ void Service::Impl::adopt(Definition definition) {
   }
   Keyspace fresh(std::move(definition));
   fresh.defined = context.shelf.define(id, encode(fresh.definition));
+  OSTRAKA_ASSERT(known == nullptr || fresh.defined >= known->defined,
+                 "an epoch is logged after all writes of the epoch before");
   fresh.known_since = context.now();
   if (known != nullptr) {
     fresh.is_listed = known->is_listed;
@@ -147,6 +150,11 @@ void Service::Impl::on_message(model::NodeId from, const Message& message) {
   if (message.kind == Kind::done || message.kind == Kind::refused) {
     context.liveness.on_answered(from);
     on_answer(from, message);
+  } else if (message.kind == Kind::lease_request) {
+    coordinator.on_lease_request(from, message);
+  } else if (message.kind == Kind::lease_reply) {
+    context.liveness.on_answered(from);
+    coordinator.on_lease_reply(from, message);
   } else if (message.kind == Kind::gossip) {
     gossip.on_packet(from, message);
   } else if (message.kind == Kind::testimony) {

@@ -1,5 +1,6 @@
 #include "leaderless/internal/client_session.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/planted_bug.h"
 #include "codec/result_value.h"
@@ -107,6 +108,7 @@ void ClientSession::begin_next(Calls::iterator pending, std::uint64_t key) {
 void ClientSession::on_done(Calls::iterator pending, std::size_t index,
                             base::Result<std::string> results, router::Reached reached) {
   router::Call& call = *pending->call;
+  OSTRAKA_ASSERT(pending->ended < pending->begun, "each part of a command ends once");
   pending->result_bytes += results.has_value() ? results->size() : 0;
   if (results.has_value() && pending->result_bytes > kResultBytesMax) {
     results = base::fail(base::ErrorCode::too_large, "the reply");

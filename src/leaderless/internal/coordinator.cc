@@ -1,5 +1,6 @@
 #include "leaderless/internal/coordinator.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/result_value.h"
 #include "leaderless/internal/key_walk.h"
@@ -15,19 +16,21 @@ constexpr std::size_t kRunsMax = 16'384;
 constexpr std::size_t kRunBytesMax = 128U << 20;
 // No request lasts longer, whatever its client allows: Options::grace counts on it.
 constexpr base::Duration kRunMax = base::Duration::seconds(5);
-constexpr base::Duration kAskAgain = base::Duration::milliseconds(500);
 // A connection that was reset is back by then.
 constexpr base::Duration kQuorumPatience = base::Duration::milliseconds(300);
 // So long after its start a node has not yet found the others, rather than lost them.
 constexpr base::Duration kAcquainted = base::Duration::seconds(1);
-// Two small numbers in the one that a message has.
-constexpr std::uint64_t kByteValues = 256;
 
 std::size_t bytes_of(const Request& request) {
   return request.operation.key.size() + request.operation.value.size();
 }
 
-bool may_write(const Request& request) { return !codec::is_read(request.operation.code); }
+// The last refusal of a replica names the cause better, unless it is about the epoch.
+base::Error reason_of_failure(const std::optional<base::Error>& refusal) {
+  const bool is_of_disk = refusal.has_value() && refusal->code != base::ErrorCode::stale_epoch &&
+                          base::certainty_of(refusal->code) == base::Certainty::definite;
+  return is_of_disk ? *refusal : base::Error{base::ErrorCode::no_quorum, {}};
+}
 
 base::Error was_dropped() { return {base::ErrorCode::not_found, "the keyspace was dropped"}; }
 
@@ -62,31 +65,6 @@ void Coordinator::start(Request request, OnDone on_done) {
                                .began = now}));
 }
 
-void Coordinator::on_forward(model::NodeId from, const Message& message) {
-  const std::uint64_t level = message.number % kByteValues;
-  const auto left_ms = static_cast<std::uint32_t>(message.number / kByteValues);
-  Request request{.command = base::Buffer::copy(message.body),
-                  .operation = {},
-                  .deadline = context_.now() + base::Duration::milliseconds(left_ms),
-                  .is_forwarded = true};
-  if (!codec::CommandReader(request.command.view()).next(request.operation).value_or(false) ||
-      request.operation.keyspace != message.keyspace ||
-      level > static_cast<std::uint64_t>(router::Copies::session_all)) {
-    context_.refuse(from, message.id, {base::ErrorCode::malformed, "forwarded command"});
-    return;
-  }
-  request.level = static_cast<router::Copies>(level);
-  start(std::move(request),
-        [this, from, id = message.id](base::Result<std::string> results, router::Reached reached) {
-          if (results.has_value()) {
-            const std::uint64_t copies = reached.owners + kByteValues * reached.stand_ins;
-            context_.answer(from, 0, {.id = id, .number = copies, .body = *results});
-          } else {
-            context_.refuse(from, id, results.error());
-          }
-        });
-}
-
 Coordinator::At Coordinator::renumber(At at) {
   Runs::node_type run = runs_.extract(at);
   run.key() = context_.next_id(Asker::coordinator);
@@ -104,9 +82,16 @@ void Coordinator::for_each_run(const std::function<void(At)>& work) {
   }
 }
 
+Keyspace& Coordinator::keyspace_of(const Run& run) const {
+  Keyspace* const keyspace = context_.find(run.request.operation.keyspace);
+  OSTRAKA_ASSERT(keyspace != nullptr, "requests end when their keyspace is dropped");
+  return *keyspace;
+}
+
 void Coordinator::begin(At at) {
   at = renumber(at);
   Run& run = at->second;
+  OSTRAKA_ASSERT(run.phase != Phase::writing, "a write that was made is never made again");
   run.phase = Phase::resting;
   const Keyspace* const keyspace = context_.find(run.request.operation.keyspace);
   if (keyspace == nullptr) {
@@ -120,62 +105,6 @@ void Coordinator::begin(At at) {
     run.phase = Phase::walking;
     awaiting_disk_.emplace_back(context_.shelf.last(), at->first);
     on_durable();
-  }
-}
-
-// An owner has the record before it, and is an actor of it already.
-model::NodeId Coordinator::better_coordinator(const Run& run, const Keyspace& keyspace) const {
-  const Owners& owners = keyspace.owners;
-  const Nodes now = owners.now(run.partition);
-  const Nodes next = is_walk(run.request.operation) ? Nodes() : owners.next(run.partition);
-  if (run.request.is_forwarded || is_among(now, context_.self()) ||
-      is_among(next, context_.self())) {
-    return {};
-  }
-  model::NodeId far;
-  for (const Nodes group : {now, next}) {
-    for (const model::NodeId owner : group) {
-      if (context_.liveness.is_live(owner)) {
-        if (owners.zone_of(owner) == owners.zone_of(context_.self())) {
-          return owner;
-        }
-        far = far.is_none() ? owner : far;
-      }
-    }
-  }
-  const bool stays_near =
-      run.request.level == router::Copies::local_quorum && !is_walk(run.request.operation);
-  return stays_near ? model::NodeId() : far;
-}
-
-void Coordinator::forward(At at, const Keyspace& keyspace, model::NodeId to) {
-  Run& run = at->second;
-  run.phase = Phase::forwarded;
-  run.forwarded_to = to;
-  ++context_.counters.forwarded;
-  codec::CommandBuilder command;
-  command.add(run.request.operation);
-  const auto left_ms = static_cast<std::uint64_t>(
-      std::max<std::int64_t>((run.request.deadline - context_.now()).as_milliseconds(), 0));
-  context_.send(to, keyspace,
-                {.kind = Kind::forward,
-                 .id = at->first,
-                 .number = static_cast<std::uint64_t>(run.request.level) + kByteValues * left_ms,
-                 .body = command.take()});
-}
-
-void Coordinator::on_forwarded_answer(At at, const Message& answer) {
-  if (answer.kind == Kind::done) {
-    finish(at, std::string(answer.body),
-           {.owners = static_cast<std::uint8_t>(answer.number % kByteValues),
-            .stand_ins = static_cast<std::uint8_t>(answer.number / kByteValues)});
-    return;
-  }
-  base::Error error = error_in(answer);
-  if (error.code == base::ErrorCode::stale_epoch || error.code == base::ErrorCode::shutting_down) {
-    at->second.phase = Phase::resting;  // nothing was done; the next look finds another way
-  } else {
-    finish(at, std::unexpected(std::move(error)), {});
   }
 }
 
@@ -202,12 +131,16 @@ void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
   run.quorum.seat(keyspace.owners, run.partition,
                   run.floor.has_value() ? router::Copies::all : run.request.level,
                   keyspace.definition.read_quorum, context_.self());
+  if (!run.request.grantor.is_none()) {
+    ask_for_lease(at, keyspace);
+  }
   advance(at);
 }
 
 void Coordinator::begin_storing(At at, const Keyspace& keyspace) {
   at = renumber(at);
   Run& run = at->second;
+  OSTRAKA_ASSERT(run.phase > Phase::reading, "a record is read before it is stored");
   const Definition& definition = keyspace.definition;
   run.quorum.seat(keyspace.owners, run.partition, run.request.level,
                   run.phase == Phase::writing ? definition.write_quorum : definition.read_quorum,
@@ -225,7 +158,10 @@ Standing Coordinator::seat_enough(Run& run, const Keyspace& keyspace) const {
     return standing;
   }
   std::vector<model::NodeId> others = keyspace.owners.preference(run.partition);
-  others.insert(others.begin(), context_.self());
+  // A node that has left the ring may be removed at any time, and its hints would be lost with it.
+  if (keyspace.owners.stays(context_.self())) {
+    others.insert(others.begin(), context_.self());
+  }
   for (const model::NodeId node : others) {
     if (standing.missing > 0 && context_.liveness.is_live(node) &&
         run.quorum.find(node) == nullptr) {
@@ -238,7 +174,8 @@ Standing Coordinator::seat_enough(Run& run, const Keyspace& keyspace) const {
 
 void Coordinator::advance(At at) {
   Run& run = at->second;
-  Keyspace& keyspace = *context_.find(run.request.operation.keyspace);
+  OSTRAKA_ASSERT(run.phase >= Phase::reading, "only these phases have a quorum");
+  Keyspace& keyspace = keyspace_of(run);
   Standing standing = seat_enough(run, keyspace);
   Seat* const own = run.quorum.find(context_.self());
   if (own != nullptr && own->answer == Answer::unasked) {
@@ -253,10 +190,10 @@ void Coordinator::advance(At at) {
   if (!standing.is_reached && !is_hasty) {
     return;
   }
-  if (run.phase == Phase::reading) {
-    on_read(at, keyspace, standing.reached);
-  } else {
+  if (run.phase != Phase::reading) {
     succeed(at, standing.reached);
+  } else if (!lacks_lease(run)) {
+    on_read(at, keyspace, standing.reached);
   }
 }
 
@@ -321,8 +258,8 @@ void Coordinator::on_answer(model::NodeId from, const Message& answer) {
   if (!record.has_value()) {
     run.refusal = std::move(record).error();
   } else if (!answer.body.empty()) {
-    merge(run.record, *std::move(record),
-          context_.find(run.request.operation.keyspace)->definition.conflicts);
+    merge_at(run.record, *std::move(record), keyspace_of(run).definition.conflicts,
+             context_.wall_ms());
   }
   advance(at);
 }
@@ -343,10 +280,12 @@ void Coordinator::on_durable() {
     }
     const codec::Operation& operation = at->second.request.operation;
     if (at->second.phase == Phase::walking) {
-      finish(at, walk_keys(context_, *context_.find(operation.keyspace), operation),
+      finish(at, walk_keys(context_, keyspace_of(at->second), operation),
              {.owners = 1, .stand_ins = 0});
     } else {
-      at->second.quorum.find(context_.self())->answer = Answer::given;
+      Seat* const own = at->second.quorum.find(context_.self());
+      OSTRAKA_ASSERT(own != nullptr, "only a round that includes this node waits for its disk");
+      own->answer = Answer::given;
       advance(at);
     }
   }
@@ -389,25 +328,37 @@ void Coordinator::on_read(At at, Keyspace& keyspace, router::Reached reached) {
   begin_storing(at, keyspace);
 }
 
+// Before the write is made, while the client can still be told that nothing was done.
+base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& keyspace) const {
+  if (keyspace.definition.write_quorum <= keyspace.definition.read_quorum && run.unable.empty()) {
+    return {};
+  }
+  Run trial{.request = {}, .on_done = {}, .partition = run.partition};
+  trial.quorum.seat(keyspace.owners, run.partition, run.request.level,
+                    keyspace.definition.write_quorum, context_.self());
+  for (Seat& seat : trial.quorum.seats()) {
+    seat.answer = is_among(run.unable, seat.node) ? Answer::refused : seat.answer;
+  }
+  if (seat_enough(trial, keyspace).missing == 0) {
+    return {};
+  }
+  ++context_.counters.without_quorum;
+  return std::unexpected(run.unable.empty() ? base::Error{base::ErrorCode::no_quorum, {}}
+                                            : reason_of_failure(run.refusal));
+}
+
 // False: the operation changes nothing. With an error nothing was done.
 base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   const codec::Operation& operation = run.request.operation;
   const model::ConflictRule rule = keyspace.definition.conflicts;
-  if (keyspace.definition.write_quorum > keyspace.definition.read_quorum) {
-    Run trial{.request = {}, .on_done = {}, .partition = run.partition};
-    trial.quorum.seat(keyspace.owners, run.partition, run.request.level,
-                      keyspace.definition.write_quorum, context_.self());
-    if (seat_enough(trial, keyspace).missing > 0) {
-      ++context_.counters.without_quorum;
-      return base::fail(base::ErrorCode::no_quorum);
-    }
-  }
+  OSTRAKA_ASSERT(run.phase == Phase::reading && !lacks_lease(run), "a write follows its read");
+  OSTRAKA_TRY(check_write_quorum(run, keyspace));
   OSTRAKA_TRY(context_.shelf.has_room());
   // The new dot covers all earlier ones of its actor, which are in the copy here as it is now.
   OSTRAKA_ASSIGN(const Kept* const kept, context_.shelf.find(keyspace.id(), operation.key));
   if (kept->hash != run.kept.hash) {
     OSTRAKA_ASSIGN(Record here, decode_record(kept->bytes));
-    merge(run.record, std::move(here), rule);
+    merge_at(run.record, std::move(here), rule, context_.wall_ms());
   }
   const Writing writing{.dot = context_.next_dot(keyspace, run.partition, run.record),
                         .now_ms = context_.wall_ms(),
@@ -424,6 +375,8 @@ base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
   if (!is_well_formed(run.record)) {
     return base::fail(base::ErrorCode::malformed, "the record that this write would leave");
   }
+  OSTRAKA_ASSERT(run.record.highest_stamp() >= writing.dot.stamp,
+                 "the record has the stamp of this write, so its actor never uses it again");
   keyspace.writer.last = run.record.highest_stamp();
   run.kept.bytes = encode(run.record);
   OSTRAKA_TRY(context_.shelf.put(keyspace.id(), operation.key, run.kept.bytes));
@@ -437,12 +390,8 @@ void Coordinator::on_connection(model::NodeId node) {
     if (seat != nullptr && seat->answer != Answer::given) {
       seat->answer = Answer::unasked;
       advance(at);
-    } else if (run.phase == Phase::forwarded && run.forwarded_to == node) {
-      if (may_write(run.request)) {
-        give_up(at, {base::ErrorCode::no_quorum, "the node that coordinates it was lost"});
-      } else {
-        begin(at);
-      }
+    } else if (run.phase == Phase::forwarded && run.forwarding.to == node) {
+      on_coordinator_lost(at);
     }
   });
 }
@@ -471,29 +420,23 @@ void Coordinator::look() {
 
 void Coordinator::look_at(At at) {
   Run& run = at->second;
+  if (run.phase == Phase::forwarded) {
+    look_at_forwarded(at);
+    return;
+  }
   const base::Instant now = context_.now();
-  const Keyspace& keyspace = *context_.find(run.request.operation.keyspace);
+  const Keyspace& keyspace = keyspace_of(run);
   const bool is_overdue = now - run.asked_at >= kAskAgain;
   const bool lacks_nodes = run.phase >= Phase::reading && seat_enough(run, keyspace).missing > 0;
-  if (run.phase == Phase::forwarded && is_overdue) {  // its last ack may be all that comes
-    context_.liveness.on_asked(run.forwarded_to);
-  }
-  const bool has_lost_coordinator =
-      run.phase == Phase::forwarded && !context_.liveness.is_live(run.forwarded_to);
   if (run.phase == Phase::reading && run.floor.has_value() && (lacks_nodes || is_overdue)) {
     run.may_fold = false;
     begin(at);
-  } else if (now >= run.request.deadline || (has_lost_coordinator && may_write(run.request)) ||
-             (lacks_nodes && now - run.began >= kQuorumPatience) ||
+  } else if (now >= run.request.deadline || (lacks_nodes && now - run.began >= kQuorumPatience) ||
              (run.phase == Phase::resting && now - run.began >= kAcquainted)) {
     ++context_.counters.without_quorum;
-    const bool is_of_disk = run.refusal.has_value() &&
-                            run.refusal->code != base::ErrorCode::stale_epoch &&
-                            base::certainty_of(run.refusal->code) == base::Certainty::definite;
-    give_up(at, is_of_disk ? *run.refusal : base::Error{base::ErrorCode::no_quorum, {}});
-  } else if (run.phase == Phase::resting || has_lost_coordinator ||
-             (run.phase == Phase::reading && lacks_nodes) ||
-             (run.phase == Phase::forwarded && is_overdue && !may_write(run.request))) {
+    give_up(at, reason_of_failure(run.refusal));
+  } else if (run.phase == Phase::resting ||
+             (run.phase == Phase::reading && (lacks_nodes || has_waited_for_lease(run)))) {
     begin(at);
   } else if (run.phase >= Phase::reading) {
     for (Seat& seat : run.quorum.seats()) {
@@ -515,8 +458,8 @@ void Coordinator::stop() {
 // A write that one copy has is not taken back: repair brings it to the others.
 void Coordinator::give_up(At at, const base::Error& reason) {
   const Run& run = at->second;
-  const bool may_be_done =
-      run.phase == Phase::writing || (run.phase == Phase::forwarded && may_write(run.request));
+  const bool may_be_done = run.phase == Phase::writing ||
+                           (run.phase == Phase::forwarded && run.forwarding.may_have_written);
   finish(at,
          may_be_done ? base::fail(base::ErrorCode::unknown_outcome, reason.to_string())
                      : std::unexpected(reason),
@@ -524,6 +467,7 @@ void Coordinator::give_up(At at, const base::Error& reason) {
 }
 
 void Coordinator::succeed(At at, router::Reached reached) {
+  OSTRAKA_ASSERT(!at->second.results.empty(), "a request that succeeds has a result");
   Counters& counters = context_.counters;
   const bool has_written = at->second.phase == Phase::writing;
   ++(has_written ? counters.writes : counters.reads);
@@ -533,6 +477,7 @@ void Coordinator::succeed(At at, router::Reached reached) {
 
 void Coordinator::finish(At at, base::Result<std::string> results, router::Reached reached) {
   const Runs::node_type ended = runs_.extract(at);
+  OSTRAKA_ASSERT(bytes_ >= bytes_of(ended.mapped().request), "each request is counted once");
   bytes_ -= bytes_of(ended.mapped().request);
   ended.mapped().on_done(std::move(results), reached);
 }

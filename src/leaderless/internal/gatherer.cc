@@ -139,8 +139,9 @@ void Gatherer::ask(Run run) {
                          .key = run.page.begin(),
                          .body = body};
   const base::Result<Contribution> own = contribute(context_, *keyspace, question);
-  const base::Status added =
-      own.has_value() ? run.page.add(own->pairs, own->stopped) : std::unexpected(own.error());
+  const base::Status added = own.has_value()
+                                 ? run.page.add(own->pairs, own->stopped, context_.wall_ms())
+                                 : std::unexpected(own.error());
   if (!added.has_value()) {
     run.on_done(missing(context_.self(), added.error().to_string()));
     return;
@@ -175,7 +176,7 @@ void Gatherer::on_answer(model::NodeId from, const Message& answer) {
     return;
   }
   const base::Status added = answer.kind == Kind::done
-                                 ? at->second.page.add(answer.body, answer.key)
+                                 ? at->second.page.add(answer.body, answer.key, context_.wall_ms())
                                  : std::unexpected(error_in(answer));
   at->second.awaited.erase(from);
   if (!added.has_value()) {

@@ -1,5 +1,6 @@
 #include "leaderless/internal/hand_off.h"
 
+#include "base/assert.h"
 #include "codec/position.h"
 #include "leaderless/internal/responder.h"
 #include "leaderless/merkle_tree.h"
@@ -144,6 +145,9 @@ void HandOff::conclude() {
     pass_.has_left_some = true;
     return;
   }
+  OSTRAKA_ASSERT(!keyspace->owners.has(over.partition, context_.self()),
+                 "an owner never gives its records away");
+  OSTRAKA_ASSERT(!over.taken_by.empty(), "a hint is deleted only when an owner has it");
   // Its next write to one of these keys would not have its earlier ones before it.
   keyspace->writer.actors[over.partition] = context_.new_actor();
   for (const auto& [key, hash] : over.records) {

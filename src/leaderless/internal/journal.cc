@@ -103,6 +103,7 @@ void Journal::seal() {
 }
 
 void Journal::drop_up_to(Ticket ticket) {
+  OSTRAKA_ASSERT(ticket <= durable_, "a checkpoint covers only durable entries");
   for (; !entries_.empty() && entries_.front().ticket <= ticket; entries_.pop_front()) {
     bytes_ -= entries_.front().bytes.size();
   }
@@ -110,6 +111,7 @@ void Journal::drop_up_to(Ticket ticket) {
 }
 
 void Journal::on_durable(std::uint64_t cookie) {
+  OSTRAKA_ASSERT(cookie <= sealed_, "only an entry that was appended becomes durable");
   durable_ = std::max(durable_, cookie);
   on_more_durable_();
 }

@@ -1,5 +1,6 @@
 #include "leaderless/internal/outbox.h"
 
+#include "base/assert.h"
 #include "model/shard.h"
 
 namespace ostraka::leaderless {
@@ -45,6 +46,7 @@ void Outbox::on_durable(Ticket durable) {
     const auto& [to, held] = *held_.begin();
     Frame& frame = frames_[to.second];
     frame.messages += held.messages;
+    OSTRAKA_ASSERT(held_bytes_ >= held.messages.size(), "each held answer is counted once");
     held_bytes_ -= held.messages.size();
     note_added(frame, held.is_due);
   }

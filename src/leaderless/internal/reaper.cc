@@ -1,5 +1,6 @@
 #include "leaderless/internal/reaper.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "leaderless/internal/responder.h"
 #include "leaderless/key_commands.h"
@@ -149,6 +150,7 @@ base::Result<bool> Reaper::bury_expired(const Keyspace& keyspace, const Grave& g
   if (!bury(record)) {
     return false;
   }
+  OSTRAKA_ASSERT(!record.has_content(), "an expired key becomes a tombstone");
   const std::string tombstone = encode(record);
   OSTRAKA_TRY(context_.shelf.put(keyspace.id(), grave.key, tombstone));
   for (const model::NodeId owner : keyspace.owners.now(partition_of(grave.key))) {
@@ -174,12 +176,14 @@ void Reaper::collect_ripe() {
   }
   const Batch batch = std::move(waiting_.front());
   waiting_.pop_front();
+  OSTRAKA_ASSERT(waiting_bytes_ >= batch.bytes, "each batch is counted once");
   waiting_bytes_ -= batch.bytes;
   if (!may_go_on) {
     return;
   }
   tell_owners(*keyspace, batch, Kind::forget);
   for (const Grave& grave : batch.graves) {
+    OSTRAKA_ASSERT(grave.is_everywhere, "a tombstone is collected only when all owners have it");
     const bool is_gone = forget(context_, *keyspace, grave.key, grave.hash).value_or(false);
     context_.counters.collected += is_gone ? 1 : 0;
   }

@@ -1,5 +1,6 @@
 #include "leaderless/internal/responder.h"
 
+#include "base/assert.h"
 #include "codec/position.h"
 #include "leaderless/internal/gatherer.h"
 #include "leaderless/key_commands.h"
@@ -149,6 +150,7 @@ base::Status answer_repair(Context& context, const Keyspace& keyspace, model::No
 
 base::Status respond(Context& context, Keyspace& keyspace, model::NodeId from,
                      const Message& request) {
+  OSTRAKA_ASSERT(request.epoch == keyspace.epoch(), "requests of other epochs are refused first");
   if (request.kind == Kind::read || request.kind == Kind::peek) {
     return answer_with_record(context, from, request);
   }

@@ -1,6 +1,8 @@
 #include "leaderless/internal/shelf.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
+#include "leaderless/key_commands.h"
 
 #include <utility>
 
@@ -90,7 +92,8 @@ base::Result<Ticket> Shelf::merge_in(model::KeyspaceId keyspace, model::Conflict
   OSTRAKA_TRY(has_room());
   OSTRAKA_ASSIGN(Record record, decode_record(kept->bytes));
   OSTRAKA_ASSIGN(Record other, decode_record(bytes));
-  overwritten_ += merge(record, std::move(other), rule);
+  overwritten_ +=
+      merge_at(record, std::move(other), rule, environment_.host.wall().as_milliseconds());
   if (planted(base::PlantedBug::leaderless_prunes_in_repair) && record.seen.latest.size() > 2) {
     record.seen.raise_floor(record.highest_stamp() - 1);
   }
@@ -108,6 +111,7 @@ Ticket Shelf::replace(Kept& kept, model::KeyspaceId keyspace, base::ByteView key
                              .value = bytes,
                              .flips = kept.hash ^ hash,
                              .due_before = due_of(kept.bytes)});
+  OSTRAKA_ASSERT(ticket > journal_.durable(), "a change is not durable before it is in the log");
   cache_.replace(kept, {.bytes = std::move(bytes), .hash = hash, .ticket = ticket});
   return ticket;
 }

@@ -19,6 +19,10 @@ class LeaderlessHost final : public leaderless::Host {
   [[nodiscard]] const std::vector<model::Member>& members() const override {
     return store_.members();
   }
+  [[nodiscard]] model::ClusterVersion cluster_version() const override {
+    const replica::Replica* const home = store_.find(model::kHomeShard);
+    return home == nullptr ? model::kClusterVersionFirst : home->cluster_version();
+  }
   [[nodiscard]] base::WallTime wall() override { return store_.fence().wall(); }
   void checkpoint(std::move_only_function<void(base::Status)> on_done) override {
     store_.checkpoint(std::move(on_done));

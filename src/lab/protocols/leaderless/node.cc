@@ -36,6 +36,10 @@ class ClusterHost final : public product::Host {
   [[nodiscard]] const std::vector<model::Member>& members() const override {
     return cluster_.members();
   }
+  // Without leases for forwarded writes: the lesson shows only the messages of the quorums.
+  [[nodiscard]] model::ClusterVersion cluster_version() const override {
+    return model::kClusterVersionReplication;
+  }
   [[nodiscard]] base::WallTime wall() override { return executor_.wall_now(); }
   void checkpoint(std::move_only_function<void(base::Status)> /*never_done*/) override {}
   [[nodiscard]] bool has_room() const override { return true; }
