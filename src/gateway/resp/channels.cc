@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/glob.h"
+#include "gateway/resp/cluster_view.h"
 
 #include <algorithm>
 
@@ -12,6 +13,16 @@ using codec::ChannelKind;
 namespace {
 
 constexpr std::string_view kKeyEvents = "notify-keyspace-events";
+
+// What follows the '@' of a channel for events of keys; empty of any other channel.
+base::ByteView database_part_of(const codec::PublishedMessage& message) {
+  for (const std::string_view prefix : {"__keyspace@", "__keyevent@"}) {
+    if (message.kind == ChannelKind::channel && message.channel.starts_with(prefix)) {
+      return message.channel.substr(prefix.size());
+    }
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -53,6 +64,7 @@ void Channels::tell(ChannelKind kind, base::ByteView name, const Channel& channe
 void Channels::subscribe(ChannelKind kind, base::ByteView name, ChannelListener& listener) {
   Channel& there = channel(kind, name);
   there.here.push_back(&listener);
+  has_cluster_listeners_ = has_cluster_listeners_ || listener.cluster != nullptr;
   tell(kind, name, there);
 }
 
@@ -64,28 +76,49 @@ void Channels::unsubscribe(ChannelKind kind, base::ByteView name, ChannelListene
   drop_if_unused(kind, found);
 }
 
-std::uint64_t Channels::deliver_here(const codec::PublishedMessage& message) {
+template <class Wants>
+std::uint64_t Channels::deliver_to(const codec::PublishedMessage& message, const Wants& wants) {
   std::uint64_t receivers = 0;
-  const auto give = [&receivers](const Channel& channel, ChannelMessage& form) {
+  const auto give = [&](const Channel& channel, ChannelMessage& form, bool by_pattern) {
     for (ChannelListener* const listener : channel.here) {
-      listener->on_message(form);
+      if (wants(*listener, by_pattern)) {
+        listener->on_message(form);
+        ++receivers;
+      }
     }
-    receivers += channel.here.size() + channel.elsewhere;
+    receivers += channel.elsewhere;
   };
   const Names& names = of(message.kind);
   if (const auto found = names.find(message.channel); found != names.end()) {
     ChannelMessage form(message.kind, {}, message);
-    give(found->second, form);
+    give(found->second, form, /*by_pattern=*/false);
   }
   if (message.kind == ChannelKind::channel) {
     for (const auto& [pattern, channel] : of(ChannelKind::pattern)) {
       if (base::glob_matches(pattern, message.channel)) {
         ChannelMessage form(ChannelKind::pattern, pattern, message);
-        give(channel, form);
+        give(channel, form, /*by_pattern=*/true);
       }
     }
   }
   return receivers;
+}
+
+// At a cluster address database 0 is its keyspace, whose events come by deliver_to_cluster(). The
+// events of another database are given there only to whoever names their channel.
+std::uint64_t Channels::deliver_here(const codec::PublishedMessage& message) {
+  const base::ByteView database = has_cluster_listeners_ ? database_part_of(message) : "";
+  return deliver_to(message, [database](const ChannelListener& listener, bool by_pattern) {
+    return listener.cluster == nullptr || database.empty() ||
+           (!by_pattern && !database.starts_with("0__"));
+  });
+}
+
+void Channels::deliver_to_cluster(model::KeyspaceId keyspace,
+                                  const codec::PublishedMessage& message) {
+  deliver_to(message, [keyspace](const ChannelListener& listener, bool /*by_pattern*/) {
+    return listener.cluster != nullptr && listener.cluster->keyspace() == keyspace;
+  });
 }
 
 std::uint64_t Channels::publish(const codec::PublishedMessage& message) {

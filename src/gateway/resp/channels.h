@@ -24,6 +24,8 @@
 
 namespace ostraka::gateway::resp {
 
+class ClusterView;
+
 // A message in the forms in which clients get it, each made when the first one needs it.
 class ChannelMessage {
  public:
@@ -48,6 +50,9 @@ class ChannelListener {
   virtual ~ChannelListener() = default;
   // Must not change subscriptions.
   virtual void on_message(ChannelMessage& message) = 0;
+
+  // Of a client at an address for Redis Cluster; it gets other events of keys than the rest.
+  const ClusterView* cluster = nullptr;
 };
 
 // The way to the other nodes. Loss is allowed where a connection breaks.
@@ -76,6 +81,12 @@ class Channels {
   void unsubscribe(codec::ChannelKind kind, base::ByteView name, ChannelListener& listener);
   // Returns how many get it, as far as this node knows.
   std::uint64_t publish(const codec::PublishedMessage& message);
+
+  // An event of a key that this node leads, for the listeners at that keyspace's cluster address.
+  // They subscribe at every master, so each must tell only of its own keys.
+  void deliver_to_cluster(model::KeyspaceId keyspace, const codec::PublishedMessage& message);
+  // False while no client of a cluster address has ever subscribed.
+  [[nodiscard]] bool has_cluster_listeners() const { return has_cluster_listeners_; }
 
   // From another node.
   void deliver(const codec::PublishedMessage& message);
@@ -121,6 +132,9 @@ class Channels {
   [[nodiscard]] Channel& channel(codec::ChannelKind kind, base::ByteView name);
   void drop_if_unused(codec::ChannelKind kind, Names::iterator at);
   void tell(codec::ChannelKind kind, base::ByteView name, const Channel& channel);
+  // `wants(listener, by_pattern)` says who gets it.
+  template <class Wants>
+  std::uint64_t deliver_to(const codec::PublishedMessage& message, const Wants& wants);
   [[nodiscard]] std::uint64_t deliver_here(const codec::PublishedMessage& message);
 
   std::array<Names, codec::kChannelKinds> names_;
@@ -129,6 +143,7 @@ class Channels {
   static constexpr std::uint64_t kKeyEventsMask = 0xffff;
   std::uint64_t key_events_ = 0;  // when it was set, in ms, and behind that the setting
   ChannelPeers* peers_ = nullptr;
+  bool has_cluster_listeners_ = false;
 };
 
 }  // namespace ostraka::gateway::resp

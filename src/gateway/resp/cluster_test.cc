@@ -165,6 +165,7 @@ TEST_F(ClusterAddress, TellsWhoHasWhichSlots) {
             "-ERR The specified node is not a master\r\n");
   EXPECT_EQ(clients[1]->command("CLUSTER REPLICAS x"), "-ERR Unknown node x\r\n");
   EXPECT_TRUE(clients[1]->command("CLUSTER MEET a 1").contains("ostraka server --join"));
+  EXPECT_EQ(clients[1]->command("CLUSTER MYSHARDID"), clients[1]->command("CLUSTER MYID"));
   EXPECT_EQ(clients[1]->command("CLUSTER MYID"), "$40\r\n" + std::string(40, 'b') + "\r\n");
   const std::string info = clients[1]->command("CLUSTER INFO");
   EXPECT_NE(info.find("cluster_state:ok\r\n"), std::string::npos);

@@ -19,9 +19,11 @@ namespace ostraka::gateway::resp {
 
 // A node by its own cluster address.
 struct ClusterNode {
-  std::string id;    // 40 hexadecimal digits, the same for as long as it is a member
-  std::string host;  // as clients reach it; IPv6 without brackets
+  std::string id;  // 40 hexadecimal digits, the same for as long as it is a member
+  // As clients reach it; IPv6 without brackets. Empty: this machine, by no known address.
+  std::string host;
   std::uint16_t port = 0;
+  bool is_reachable = true;  // from this node
 };
 
 // Slots side by side whose copies are on the same nodes. Nodes are indexes of SlotMap::nodes; those

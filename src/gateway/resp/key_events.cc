@@ -37,6 +37,19 @@ constexpr Letter kOfAll[] = {
 constexpr Letter kOthers[] = {
     {'K', kOnChannelOfKey}, {'E', kOnChannelOfEvent}, {'m', bit(EventKind::missed)}};
 
+template <class Tell>
+void for_each_message(EventClasses classes, std::uint32_t database, const kv::KeyEvent& event,
+                      const Tell& tell) {
+  if ((classes & kOnChannelOfKey) != 0) {
+    const std::string channel = fmt::format("__keyspace@{}__:{}", database, event.key);
+    tell(codec::PublishedMessage{.channel = channel, .message = event.name});
+  }
+  if ((classes & kOnChannelOfEvent) != 0) {
+    const std::string channel = fmt::format("__keyevent@{}__:{}", database, event.name);
+    tell(codec::PublishedMessage{.channel = channel, .message = event.key});
+  }
+}
+
 }  // namespace
 
 std::optional<EventClasses> parse_event_classes(base::ByteView letters) {
@@ -74,20 +87,19 @@ std::string letters_of(EventClasses classes) {
 
 void tell_event(Channels& channels, Audience audience, std::uint32_t database,
                 const kv::KeyEvent& event) {
-  const auto tell = [&](const std::string& channel, base::ByteView message) {
-    const codec::PublishedMessage published{.channel = channel, .message = message};
-    if (audience == Audience::here) {
-      channels.deliver(published);
-    } else {
-      static_cast<void>(channels.publish(published));
-    }
-  };
   const EventClasses classes = channels.key_events();
-  if ((classes & kOnChannelOfKey) != 0) {
-    tell(fmt::format("__keyspace@{}__:{}", database, event.key), event.name);
-  }
-  if ((classes & kOnChannelOfEvent) != 0) {
-    tell(fmt::format("__keyevent@{}__:{}", database, event.name), event.key);
+  for_each_message(classes, database, event, [&](const codec::PublishedMessage& message) {
+    if (audience == Audience::here) {
+      channels.deliver(message);
+    } else {
+      static_cast<void>(channels.publish(message));
+    }
+  });
+  // Only one node tells everybody of an event, so clients of Redis Cluster get it once as well.
+  if (audience == Audience::everywhere && channels.has_cluster_listeners()) {
+    for_each_message(classes, 0, event, [&](const codec::PublishedMessage& message) {
+      channels.deliver_to_cluster(event.keyspace, message);
+    });
   }
 }
 

@@ -107,6 +107,13 @@ class Server::Impl final : public ConnectionOwner {
     drain_on();
   }
 
+  void retire() {
+    context_.is_retired = true;
+    context_.pause.end();
+    context_.pause.on_over();
+    each_connection([](Connection& connection) { connection.end_if_drained(/*grace_over=*/true); });
+  }
+
   void on_ended(std::uint64_t id) override {
     // It is on the stack: it goes in a turn of its own.
     const auto found = connections_.find(id);
@@ -239,6 +246,8 @@ std::string Server::address() const { return impl_->address_of_first(); }
 void Server::drain(base::Instant until, port::Closure on_drained) {
   impl_->drain(until, std::move(on_drained));
 }
+
+void Server::retire() { impl_->retire(); }
 
 void Server::look_at_databases() { impl_->look_at_databases(); }
 

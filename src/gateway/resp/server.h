@@ -43,6 +43,10 @@ class Server {
   // (writes) or TRYAGAIN (reads), and replies that nobody takes are dropped.
   void drain(base::Instant until, port::Closure on_drained);
 
+  // The node was removed from its cluster. Idle, blocked and subscribed connections are closed, and
+  // from now on every command is answered with TRYAGAIN and the reason.
+  void retire();
+
   // Whenever the router may say something else of databases 0 to 15 than before.
   void look_at_databases();
   // Of AUTH and HELLO from now on; who is authenticated stays so.

@@ -84,6 +84,12 @@ void Connection::dispatch(Arguments words) {
                        Effect::may_write));
     return;
   }
+  if (server_.is_retired) [[unlikely]] {
+    refused_ = true;
+    reject(nullptr,
+           "TRYAGAIN this node was removed from the cluster: nothing was done, ask another node");
+    return;
+  }
   const CommandSpec* spec = look_up(words);
   if (spec == nullptr || (client_.open != nullptr && !is_taken_by_open(*spec)) ||
       !accepts(*spec, words)) {

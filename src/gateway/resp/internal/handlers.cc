@@ -285,6 +285,7 @@ constexpr void add_cluster(Table& table) {
   table.local(CommandId::cluster_info, answer_cluster_info);
   table.local(CommandId::cluster_keyslot, answer_cluster_keyslot);
   table.local(CommandId::cluster_myid, answer_cluster_myid);
+  table.local(CommandId::cluster_myshardid, answer_cluster_myshardid);
   table.local(CommandId::cluster_nodes, answer_cluster_nodes);
   table.local(CommandId::cluster_replicas, answer_cluster_replicas);
   table.local(CommandId::cluster_shards, answer_cluster_shards);

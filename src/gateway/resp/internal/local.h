@@ -127,6 +127,7 @@ void answer_cluster_count_failure_reports(LocalContext& context, Arguments words
 void answer_cluster_info(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_keyslot(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_myid(LocalContext& context, Arguments words, codec::RespWriter& reply);
+void answer_cluster_myshardid(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_nodes(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_replicas(LocalContext& context, Arguments words, codec::RespWriter& reply);
 void answer_cluster_shards(LocalContext& context, Arguments words, codec::RespWriter& reply);

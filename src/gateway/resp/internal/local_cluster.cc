@@ -16,13 +16,18 @@ namespace {
 using codec::RespWriter;
 using Master = std::optional<std::size_t>;
 
-// Null on an ordinary address; answered.
-const SlotMap* find_map(const LocalContext& context, RespWriter& reply) {
+// As this client is told it. None on an ordinary address; answered.
+std::optional<SlotMap> find_map(const LocalContext& context, RespWriter& reply) {
   const ClusterView* cluster = context.server.options.cluster;
   if (cluster == nullptr) {
     reply.error(text::kNoCluster);
+    return std::nullopt;
   }
-  return cluster == nullptr ? nullptr : &cluster->slots();
+  SlotMap map = cluster->slots();
+  for (ClusterNode& node : map.nodes) {
+    node.host = std::string(host_for(node, context.client.address));
+  }
+  return map;
 }
 
 void write_node(const ClusterNode& node, RespWriter& reply) {
@@ -48,7 +53,7 @@ void write_shard_node(const ClusterNode& node, bool is_master, RespWriter& reply
   reply.bulk("replication-offset");
   reply.integer(0);
   reply.bulk("health");
-  reply.bulk("online");
+  reply.bulk(node.is_reachable ? "online" : "fail");
 }
 
 // A master's slots and its replicas.
@@ -80,9 +85,11 @@ std::string describe_node(const SlotMap& map, const SlotOwners& owners, std::siz
   const ClusterNode& node = map.nodes[index];
   const std::optional<std::size_t> master = owners.master_of[index];
   // No port of a cluster bus, no pings, no epochs: nodes talk in another way here.
-  std::string line = fmt::format("{} {}:{}@0 {}{} {} 0 0 0 connected", node.id, node.host,
-                                 node.port, index == map.self ? "myself," : "",
-                                 master ? "slave" : "master", master ? map.nodes[*master].id : "-");
+  std::string line =
+      fmt::format("{} {}:{}@0 {}{}{} {} 0 0 0 {}", node.id, node.host, node.port,
+                  index == map.self ? "myself," : "", master ? "slave" : "master",
+                  node.is_reachable ? "" : ",fail", master ? map.nodes[*master].id : "-",
+                  node.is_reachable ? "connected" : "disconnected");
   for (const OwnedSlots& part : owners.slots) {
     if (part.owner != index) {
       continue;
@@ -96,8 +103,8 @@ std::string describe_node(const SlotMap& map, const SlotOwners& owners, std::siz
 }  // namespace
 
 void answer_cluster_slots(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  const SlotMap* map = find_map(context, reply);
-  if (map == nullptr) {
+  const std::optional<SlotMap> map = find_map(context, reply);
+  if (!map.has_value()) {
     return;
   }
   const SlotOwners owners = owners_of(*map);
@@ -114,8 +121,8 @@ void answer_cluster_slots(LocalContext& context, Arguments /*words*/, RespWriter
 }
 
 void answer_cluster_shards(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  const SlotMap* map = find_map(context, reply);
-  if (map == nullptr) {
+  const std::optional<SlotMap> map = find_map(context, reply);
+  if (!map.has_value()) {
     return;
   }
   const SlotOwners owners = owners_of(*map);
@@ -129,8 +136,8 @@ void answer_cluster_shards(LocalContext& context, Arguments /*words*/, RespWrite
 }
 
 void answer_cluster_nodes(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  const SlotMap* map = find_map(context, reply);
-  if (map == nullptr) {
+  const std::optional<SlotMap> map = find_map(context, reply);
+  if (!map.has_value()) {
     return;
   }
   const SlotOwners owners = owners_of(*map);
@@ -142,8 +149,8 @@ void answer_cluster_nodes(LocalContext& context, Arguments /*words*/, RespWriter
 }
 
 void answer_cluster_replicas(LocalContext& context, Arguments words, RespWriter& reply) {
-  const SlotMap* map = find_map(context, reply);
-  if (map == nullptr) {
+  const std::optional<SlotMap> map = find_map(context, reply);
+  if (!map.has_value()) {
     return;
   }
   const auto master = static_cast<std::size_t>(
@@ -166,8 +173,15 @@ void answer_cluster_replicas(LocalContext& context, Arguments words, RespWriter&
 }
 
 void answer_cluster_myid(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  if (const SlotMap* map = find_map(context, reply); map != nullptr) {
+  if (const std::optional<SlotMap> map = find_map(context, reply); map.has_value()) {
     reply.bulk(map->nodes[map->self].id);
+  }
+}
+
+// In Redis Cluster a shard is a master with its replicas, as CLUSTER SHARDS groups them.
+void answer_cluster_myshardid(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  if (const std::optional<SlotMap> map = find_map(context, reply); map.has_value()) {
+    reply.bulk(map->nodes[owners_of(*map).master_of[map->self].value_or(map->self)].id);
   }
 }
 
@@ -177,8 +191,8 @@ void answer_cluster_keyslot(LocalContext& /*context*/, Arguments words, RespWrit
 }
 
 void answer_cluster_info(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  const SlotMap* map = find_map(context, reply);
-  if (map == nullptr) {
+  const std::optional<SlotMap> map = find_map(context, reply);
+  if (!map.has_value()) {
     return;
   }
   const SlotOwners owners = owners_of(*map);
@@ -197,8 +211,8 @@ void answer_cluster_info(LocalContext& context, Arguments /*words*/, RespWriter&
 
 void answer_cluster_count_failure_reports(LocalContext& context, Arguments words,
                                           RespWriter& reply) {
-  const SlotMap* map = find_map(context, reply);
-  if (map == nullptr) {
+  const std::optional<SlotMap> map = find_map(context, reply);
+  if (!map.has_value()) {
     return;
   }
   if (std::ranges::find(map->nodes, words[2], &ClusterNode::id) == map->nodes.end()) {

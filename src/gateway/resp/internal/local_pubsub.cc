@@ -76,6 +76,7 @@ ChannelKind kind_of_question(base::ByteView subcommand) {
 void answer_subscribe(LocalContext& context, Arguments words, RespWriter& reply) {
   const Family& family = family_of(words[0]);
   Subscriptions& subscriptions = context.client.subscriptions;
+  subscriptions.listener->cluster = context.server.options.cluster;
   const ConnectionLimits& limits = context.server.options.connection;
   for (const base::ByteView name : words.subspan(1)) {
     if (!subscriptions.of(family.kind).contains(name)) {

@@ -33,7 +33,7 @@ std::string redirection_of(const ServerContext& server, const ClientState& clien
     }
   }
   const ClusterNode& leader = map.nodes[*range->leader];
-  return fmt::format("MOVED {} {}:{}", slot, leader.host, leader.port);
+  return fmt::format("MOVED {} {}:{}", slot, host_for(leader, client.address), leader.port);
 }
 
 }  // namespace ostraka::gateway::resp

@@ -59,6 +59,7 @@ struct ServerContext {
   LatencyEvents latency_events = {};
   Denials denials = {};
   bool has_new_settings = false;  // by CONFIG SET, since the last look at time-outs
+  bool is_retired = false;        // the node was removed: every command is refused
   std::uint32_t dumps = 0;        // that are being sent (SYNC)
 
   [[nodiscard]] const Users& users() const { return *options.users; }

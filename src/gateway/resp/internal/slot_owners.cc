@@ -1,5 +1,7 @@
 #include "gateway/resp/internal/slot_owners.h"
 
+#include "port/address.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -12,6 +14,11 @@ const SlotRange* find_range(const SlotMap& map, std::uint16_t slot) {
 
 std::size_t owner_of(const SlotRange& range) {
   return range.leader.value_or(range.replicas.empty() ? 0 : range.replicas.front());
+}
+
+std::string_view host_for(const ClusterNode& node, std::string_view client) {
+  const std::string_view host = port::host_of(client);
+  return node.host.empty() && (host.starts_with("127.") || host == "::1") ? host : node.host;
 }
 
 SlotOwners owners_of(const SlotMap& map) {

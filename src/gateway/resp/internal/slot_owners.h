@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 namespace ostraka::gateway::resp {
@@ -20,6 +21,11 @@ namespace ostraka::gateway::resp {
 // The leader; while there is none that clients can reach, some node that is the same for whoever
 // asks: each of them forwards.
 [[nodiscard]] std::size_t owner_of(const SlotRange& range);
+
+// What a client at HOST:PORT is told. Without a known address, a client on this machine gets its
+// own loopback host, and any other an empty one, which in Redis Cluster means the host that it
+// dialled.
+[[nodiscard]] std::string_view host_for(const ClusterNode& node, std::string_view client);
 
 struct OwnedSlots {
   std::uint16_t first = 0;
