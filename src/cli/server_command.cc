@@ -83,6 +83,8 @@ class ServerCommand final : public Command {
     app->add_option("--redis-cluster", flags_.redis_cluster,
                     "KEYSPACE=HOST:PORT,…: addresses for clients of Redis Cluster, one for each "
                     "keyspace cut by slots");
+    app->add_option("--advertise-redis-cluster", flags_.advertise_redis_cluster,
+                    "KEYSPACE=HOST:PORT,…: where those clients reach this node (--redis-cluster)");
     app->add_option(
         "--dead-after", flags_.dead_after,
         "Silence, in seconds or as 30s or 5m, until a node is given up and its copies of "

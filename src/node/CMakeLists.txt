@@ -74,6 +74,7 @@ ostraka_module(
     internal/start_room.cc
     internal/stopping.cc
     internal/version_raise.cc
+    internal/wildcard_address.cc
     node.cc
     survivor.cc
     internal/adoption.cc
@@ -171,6 +172,7 @@ ostraka_module(
     internal/version_raise.h
     internal/voter_keeper.h
     internal/voter_plan.h
+    internal/wildcard_address.h
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
@@ -185,6 +187,7 @@ ostraka_module(
     clock_report_test.cc
     locking_transactions_test.cc
     one_round_test.cc
+    cluster_address_test.cc
     cluster_test.cc
     commit_wait_test.cc
     consistency_test.cc
@@ -193,6 +196,7 @@ ostraka_module(
     directory_access_test.cc
     engine_test.cc
     gap_test.cc
+    health_report_test.cc
     history_test.cc
     keyspace_changes_test.cc
     keyspace_definition_test.cc
@@ -200,6 +204,7 @@ ostraka_module(
     keyspaces_world_test.h
     leaderless_guarantees_test.cc
     leaderless_backup_test.cc
+    leaderless_faults_test.cc
     leaderless_test.cc
     leaderless_members_test.cc
     leaderless_gossip_test.cc
@@ -222,6 +227,7 @@ ostraka_module(
     read_spread_test.cc
     redis_client_test.h
     redis_world_test.h
+    removed_node_test.cc
     replication_definition_test.cc
     shard_faults_test.cc
     shard_faults_test.h

@@ -10,7 +10,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::node::testing {
@@ -59,6 +61,22 @@ class LeaderlessWorldTest : public RedisWorldTest {
         fabric_.cut(machines_[index]->name, other->name);
       }
     }
+  }
+
+  // The whole answer of a node's HTTP address.
+  std::string get(std::size_t index, const std::string& path) {
+    Post call;
+    Machine& machine = *machines_[index];
+    machine.network->connect(machine.name + ":8", machine.executor->now() + Duration::seconds(1),
+                             [&](base::Result<std::unique_ptr<port::Stream>> stream) {
+                               ASSERT_TRUE(stream.has_value());
+                               call.stream = std::move(*stream);
+                               call.stream->start(call);
+                               call.stream->write("GET " + path + " HTTP/1.1\r\nHost: n\r\n" +
+                                                  "Connection: close\r\n\r\n");
+                             });
+    EXPECT_TRUE(run_until([&call] { return call.closed; }));
+    return call.answer;
   }
 
   leaderless::Service& service(std::size_t index) { return *machines_[index]->node->leaderless(); }

@@ -69,6 +69,8 @@ struct Options {
   std::map<std::string, std::string> labels;
   // Keyspace by name -> HOST:PORT where clients of Redis Cluster are served.
   std::map<std::string, std::string> redis_cluster;
+  // The same keyspaces -> what those clients are told to connect to; absent: where it listens.
+  std::map<std::string, std::string> advertise_redis_cluster;
   std::string config_file;  // for INFO
   std::string executable;   // for INFO
   std::uint64_t seed = 0;   // new for every process start

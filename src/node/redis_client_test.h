@@ -34,6 +34,7 @@ class RedisClient final : public port::StreamHandler {
                              });
   }
   [[nodiscard]] bool is_open() const { return stream_ != nullptr; }
+  [[nodiscard]] bool is_closed() const { return closed_.has_value(); }
   void close() { stream_.reset(); }
   void send(const std::string& line) {
     received_.clear();

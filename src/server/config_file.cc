@@ -117,6 +117,7 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.number("clock-offset-ms", out.clock_offset_ms);
   table.text_or_number("dead-after", out.dead_after);
   table.text("redis-cluster", out.redis_cluster);
+  table.text("advertise-redis-cluster", out.advertise_redis_cluster);
   if (std::string problem = table.problem(); !problem.empty()) {
     return base::fail(base::ErrorCode::invalid_argument, std::move(problem));
   }

@@ -189,6 +189,25 @@ base::Result<base::Duration> check_clock_offset(std::int64_t ms) {
   return base::Duration::milliseconds(ms);
 }
 
+base::Status settle_advertised_clients(const Flags& flags, Settings& out) {
+  constexpr const char* kFlag = "advertise-redis-cluster";
+  OSTRAKA_ASSIGN(out.advertise_redis_cluster,
+                 parse_pairs(kFlag, flags.advertise_redis_cluster.value_or(""),
+                             "KEYSPACE=HOST:PORT (example: sessions=db1.example.com:16380)"));
+  for (const auto& [keyspace, address] : out.advertise_redis_cluster) {
+    OSTRAKA_TRY(check_address(kFlag, address));
+    if (is_any(address) || address.ends_with(":0")) {
+      return std::unexpected(bad(fmt::format(
+          "--{} {}: give a host and a port that clients can connect to", kFlag, address)));
+    }
+    if (!out.redis_cluster.contains(keyspace)) {
+      return std::unexpected(bad(fmt::format(
+          "--{} names '{}', for which --redis-cluster has no address", kFlag, keyspace)));
+    }
+  }
+  return {};
+}
+
 base::Status settle_placement(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.labels, parse_pairs("label", flags.label.value_or(""),
                                          "LABEL=VALUE (example: zone=a,host=m7)"));
@@ -199,6 +218,7 @@ base::Status settle_placement(const Flags& flags, Settings& out) {
   for (const auto& [keyspace, address] : out.redis_cluster) {
     OSTRAKA_TRY(check_address("redis-cluster", address));
   }
+  OSTRAKA_TRY(settle_advertised_clients(flags, out));
   if (flags.dead_after.has_value()) {
     OSTRAKA_ASSIGN(out.dead_after, parse_silence(*flags.dead_after));
   }
@@ -299,6 +319,7 @@ Flags merge(const Flags& given, const Flags& otherwise) {
   take(out.clock_offset_ms, given.clock_offset_ms);
   take(out.dead_after, given.dead_after);
   take(out.redis_cluster, given.redis_cluster);
+  take(out.advertise_redis_cluster, given.advertise_redis_cluster);
   return out;
 }
 

@@ -55,6 +55,7 @@ struct Flags {
   std::optional<std::int64_t> clock_offset_ms = {};
   std::optional<std::string> dead_after = {};     // seconds, or as 30s, 5m
   std::optional<std::string> redis_cluster = {};  // NAME=HOST:PORT,…
+  std::optional<std::string> advertise_redis_cluster = {};
 };
 
 // Whether an address speaks TLS: the one for peers, or those for clients of Redis Cluster.
@@ -113,6 +114,7 @@ struct Settings {
   std::optional<base::Duration> clock_offset_max;  // absent = the default
   std::optional<base::Duration> dead_after;        // absent = the default
   std::map<std::string, std::string> redis_cluster;
+  std::map<std::string, std::string> advertise_redis_cluster = {};
   bool insecure = false;
 };
 

@@ -164,6 +164,12 @@ TEST(Flags, AClusterVersionWaitsForMinutesOrForEver) {
   EXPECT_EQ(settle({.dead_after = "5m"})->dead_after, base::Duration::seconds(300));
   EXPECT_NE(refusal({.redis_cluster = "s=here"}).find("HOST:PORT"), std::string::npos);
   EXPECT_EQ(settle({.redis_cluster = "s=127.0.0.1:1"})->redis_cluster.at("s"), "127.0.0.1:1");
+  const auto advertising = [](const char* pairs) {
+    return Flags{.redis_cluster = "s=127.0.0.1:1", .advertise_redis_cluster = pairs};
+  };
+  EXPECT_EQ(settle(advertising("s=db:2"))->advertise_redis_cluster.at("s"), "db:2");
+  EXPECT_NE(refusal(advertising("s=0.0.0.0:2")).find("can connect to"), std::string::npos);
+  EXPECT_NE(refusal(advertising("t=db:2")).find("has no address"), std::string::npos);
   EXPECT_EQ(settle({})->raise_version_after, base::Duration::seconds(3600));
   EXPECT_EQ(settle({.raise_version_after = "0"})->raise_version_after, base::Duration());
   EXPECT_EQ(settle({.raise_version_after = "never"})->raise_version_after, std::nullopt);

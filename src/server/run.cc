@@ -264,6 +264,7 @@ node::Options node_options(const RunOptions& options, Secrets secrets, const Mem
   out.raise_version_after = settings.raise_version_after;
   out.labels = settings.labels;
   out.redis_cluster = settings.redis_cluster;
+  out.advertise_redis_cluster = settings.advertise_redis_cluster;
   out.store.clock_offset_max = settings.clock_offset_max.value_or(out.store.clock_offset_max);
   out.dead_after = settings.dead_after.value_or(out.dead_after);
   out.config_file = options.config_file;

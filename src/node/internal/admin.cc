@@ -3,6 +3,7 @@
 #include "node/cluster.h"
 #include "node/internal/engine_choice.h"
 #include "node/internal/json_text.h"
+#include "node/internal/wildcard_address.h"
 #include "replica/membership_target.h"
 
 #include <nlohmann/json.hpp>
@@ -252,6 +253,16 @@ void Admin::transfer(const AdminRequest& request, OnReply on_reply) {
 }
 
 void Admin::change(const AdminRequest& request, OnReply on_reply) {
+  const bool adds = request.op == AdminOp::member_add || request.op == AdminOp::join;
+  if (adds && is_valid_address(request.address)) {
+    std::vector<model::Member> members = all_members(*configuration());
+    members.push_back(
+        {.id = {}, .incarnation = {}, .name = request.name, .peer_address = request.address});
+    if (std::string why = objection_to_addresses(members); !why.empty()) {
+      on_reply(base::fail(base::ErrorCode::invalid_argument, std::move(why)));
+      return;
+    }
+  }
   changes_.carry_out(
       request, [this, alive = std::weak_ptr<bool>(alive_),
                 done = std::move(on_reply)](base::Result<std::string> result) mutable {

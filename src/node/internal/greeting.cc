@@ -117,8 +117,9 @@ void Greeting::on_answer(const std::string& member, const JoinReply& answer) {
   } else if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
     refuse_disk(node_, answer.text);
     return;
-  } else if (answer.error == static_cast<std::uint16_t>(kRemoved) && !has_followed_) {
-    refuse_directory_of_removed(node_);  // one that was removed while it ran has said so, and waits
+  } else if (answer.error == static_cast<std::uint16_t>(kRemoved)) {
+    // The leader stops replicating to a removed node, often before that has applied its removal.
+    has_followed_ ? node_.retire() : refuse_directory_of_removed(node_);
     return;
   } else if (answer.error == 0) {
     reached_at_ = answer.redirect.empty() ? reached_at_ : answer.redirect;

@@ -1,6 +1,7 @@
 #include "node/internal/http_routes.h"
 
 #include "node/internal/json_text.h"
+#include "node/internal/ring_keeper.h"
 
 #include <nlohmann/json.hpp>
 
@@ -57,6 +58,17 @@ Admin::OnReply replying(Responder responder) {
     } else {
       respond_error(responder, result.error());
     }
+  };
+}
+
+Admin::OnReply as_seen_here(NodeContext& node, Admin::OnReply reply) {
+  return [&node, alive = node.alive(),
+          reply = std::move(reply)](base::Result<std::string> result) mutable {
+    if (result.has_value() && !alive.expired()) {
+      result = with_local_view(*std::move(result), *node.parts.store,
+                               node.parts.distribution->leaderless());
+    }
+    reply(std::move(result));
   };
 }
 
@@ -121,9 +133,11 @@ void add_keyspace_routes(gateway::http::Server& server, NodeContext& node) {
         route.method, std::string("/admin/") + route.what,
         [&node, what = route.what](const Request& request, Responder responder) {
           if (may_administer(node, request, responder)) {
+            Admin::OnReply reply = replying(std::move(responder));
             node.parts.admin->execute(
                 {.op = AdminOp::keyspaces, .name = std::string(request.body), .address = what},
-                replying(std::move(responder)));
+                std::string_view(what) == "keyspace/show" ? as_seen_here(node, std::move(reply))
+                                                          : std::move(reply));
           }
         });
   }

@@ -2,6 +2,7 @@
 
 #include "codec/gate.h"
 #include "codec/position.h"
+#include "leaderless/layout.h"
 #include "model/replication_names.h"
 #include "node/internal/appointed_shards.h"
 #include "node/internal/keyspace_definition.h"
@@ -15,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 namespace ostraka::node {
@@ -45,6 +47,47 @@ Json view_of_move(const model::KeyspaceRecord& keyspace, const codec::MoveProgre
           {"step", step},
           {"keys", progress.keys},
           {"bytes", progress.bytes}};
+}
+
+// None of a keyspace without a ring.
+std::optional<int> replicas_on_ring(const model::KeyspaceRecord& keyspace) {
+  const base::Result<leaderless::Layout> layout = leaderless::decode_layout(keyspace.ring);
+  if (!layout.has_value()) {
+    return std::nullopt;
+  }
+  const std::size_t nodes = layout->nodes(layout->next).size();
+  return static_cast<int>(std::min<std::size_t>(nodes, keyspace.replicas));
+}
+
+// Links that are down between an appointed leader and its replicas. From a third node both ends
+// look healthy and the replica seems to lag, so its lag is taken out of `shard`. `report` may be
+// null.
+std::vector<std::string> take_broken_links(placement::ShardPicture& shard,
+                                           const model::ShardRecord& record,
+                                           const ShardReport* report,
+                                           const placement::Picture& picture,
+                                           const NameOfNode& name_of) {
+  std::vector<std::string> links;
+  const bool is_judged = record.appointment && report != nullptr && !shard.leader.is_none();
+  for (ReplicaPicture& replica : shard.replicas) {
+    if (!is_judged || replica.node == shard.leader) {
+      continue;
+    }
+    const auto copy = std::ranges::find(report->copies, replica.node, &ReportedCopy::node);
+    const auto node = std::ranges::find(picture.nodes, replica.node, &NodePicture::id);
+    if (copy == report->copies.end() || copy->answers || node == picture.nodes.end() ||
+        !node->alive) {
+      continue;
+    }
+    const model::Appointment& now = *record.appointment;
+    const bool blocks = model::has_mode(now.rules, model::BackupMode::protection) &&
+                        std::ranges::find(now.backups, replica.node) != now.backups.end();
+    links.push_back(fmt::format("{}{} runs, but does not answer {}: check the link",
+                                blocks ? "no service: " : "", name_of(replica.node),
+                                name_of(shard.leader)));
+    replica.caught_up = true;
+  }
+  return links;
 }
 
 }  // namespace
@@ -181,7 +224,7 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
   Json shards = Json::array();
   std::uint64_t bytes = 0;
   std::uint64_t operations = 0;
-  int fewest_voters = keyspace.replicas;
+  int fewest_voters = replicas_on_ring(keyspace).value_or(keyspace.replicas);
   for (const model::ShardRecord& shard : directory.shards) {
     if (shard.bounds.keyspace != keyspace.id || shard.expected || shard.merged) {
       continue;
@@ -201,6 +244,13 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
     for (const model::Holder& holder : shard.holders) {
       copies.push_back(name_of(holder.node));
     }
+    std::vector<std::string> troubles;
+    if (seen != picture.shards.end()) {
+      placement::ShardPicture judged = *seen;
+      troubles = take_broken_links(judged, shard, report, picture, name_of);
+      std::ranges::move(troubles_of(judged, keyspace, picture, name_of),
+                        std::back_inserter(troubles));
+    }
     shards.push_back(
         {{"id", shard.id.value()},
          {"range", range_text(shard.bounds)},
@@ -208,17 +258,17 @@ Json view_of(const model::KeyspaceRecord& keyspace, const model::Directory& dire
          {"copies", std::move(copies)},
          {"operations", is_led && report != nullptr ? Json(report->operations) : Json()},
          {"bytes", report == nullptr ? Json() : Json(report->bytes)},
-         {"troubles", seen == picture.shards.end()
-                          ? std::vector<std::string>()
-                          : troubles_of(*seen, keyspace, picture, name_of)}});
+         {"troubles", std::move(troubles)}});
     add_appointment(shard, name_of, shards.back());
     add_troubles(shard, picture, name_of, shards.back()["troubles"]);
   }
   Json view = definition_of(keyspace);
   const Promises promises = promises_of(keyspace, fewest_voters);
+  model::KeyspaceRecord as_it_is = keyspace;
+  as_it_is.replicas = static_cast<std::uint8_t>(fewest_voters);
   view["promises"] = {{"write", promises.write},
                       {"read", promises.read},
-                      {"session", promise_to_sessions(keyspace)},
+                      {"session", promise_to_sessions(as_it_is)},
                       {"loss", promises.loss},
                       {"outage", promises.outage}};
   view["bytes"] = bytes;

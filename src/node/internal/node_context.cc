@@ -1,6 +1,7 @@
 #include "node/internal/node_context.h"
 
 #include "node/cluster.h"
+#include "node/internal/wildcard_address.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -47,6 +48,25 @@ void NodeContext::fatal(const base::Error& reason) {
   listener.on_fatal(reason);
 }
 
+void NodeContext::retire() {
+  if (std::exchange(removed, true)) {
+    return;
+  }
+  log(LogLevel::warning, "this node was removed from the cluster; it serves nothing any more");
+  // In a turn of its own: the caller may be applying the log, or still opening the front ends.
+  environment.executor.post([this, still = alive()] {
+    if (still.expired() || parts.redis == nullptr) {
+      return;
+    }
+    parts.redis->retire();
+    for (const ClusterAddress& address : parts.cluster_addresses) {
+      address.server->retire();
+    }
+    // Else it would count in the quorums of other removed nodes that have not heard of it yet.
+    parts.distribution->leaderless().stop();
+  });
+}
+
 void NodeContext::change_secrets(std::string password, std::string peer_secret) {
   if (parts.transport != nullptr) {
     parts.transport->set_secret(peer_secret);
@@ -68,7 +88,7 @@ replica::Replica* NodeContext::replica() const {
 }
 
 bool NodeContext::is_ready() const {
-  return serving && parts.router() != nullptr && parts.router()->ready();
+  return serving && !removed && parts.router() != nullptr && parts.router()->ready();
 }
 
 Addresses NodeContext::addresses() const {
@@ -86,9 +106,7 @@ std::string NodeContext::claimed_address() const {
     return options.advertise;
   }
   const std::string& listen = options.peer_listen;
-  const bool everywhere = listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:") ||
-                          listen.starts_with("*:") || listen.starts_with(":");
-  return everywhere || listen.ends_with(":0") ? std::string() : listen;
+  return is_wildcard(listen) || listen.ends_with(":0") ? std::string() : listen;
 }
 
 std::string NodeContext::first_address() const {

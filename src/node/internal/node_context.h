@@ -78,6 +78,8 @@ struct NodeContext {
 
   // Tells the listener, once, that the node cannot go on.
   void fatal(const base::Error& reason);
+  // A committed membership excludes this node: it stops serving clients, for good.
+  void retire();
   // One line for the operator; what a loop repeats comes rarely.
   void log(LogLevel level, const std::string& line);
   [[nodiscard]] base::Instant now() const { return environment.executor.now(); }
@@ -115,6 +117,7 @@ struct NodeContext {
   std::string http_tls;
   GuardedLog guarded_log{environment.executor, environment.log};
   bool failed = false;
+  bool removed = false;
   bool serving = false;  // from the opening of the front ends to stop()
   std::shared_ptr<bool> alive_token = std::make_shared<bool>(true);
 };

@@ -8,6 +8,7 @@
 #include "node/internal/engine_choice.h"
 #include "node/internal/http_routes.h"
 #include "node/internal/start_room.h"
+#include "node/internal/wildcard_address.h"
 
 #include <fmt/format.h>
 
@@ -455,8 +456,13 @@ base::Status Node::Impl::check_membership() {
       return base::fail(base::ErrorCode::identity_mismatch, why);
     }
   }
-  if (context_.own_entry() == nullptr) {
+  if (const model::Member* const self = context_.own_entry(); self == nullptr) {
     context_.log(LogLevel::warning, "this node is no member of its cluster any more");
+  } else if (is_wildcard(self->peer_address) && context_.claimed_address().empty()) {
+    context_.log(LogLevel::warning,
+                 fmt::format("this node's address is {}: no other machine can join until it is "
+                             "restarted with --advertise HOST:PORT",
+                             self->peer_address));
   }
   return {};
 }
@@ -464,11 +470,14 @@ base::Status Node::Impl::check_membership() {
 // What the directory tells the other nodes' clients, when it listens everywhere: the host where its
 // peers reach it.
 std::string Node::Impl::reached_at(const std::string& listens) const {
-  const HostAndPort where = split_address(listens);
-  const bool everywhere =
-      where.host.empty() || where.host == "*" || where.host == "0.0.0.0" || where.host == "::";
-  const std::string peer = context_.first_address();
-  return everywhere ? fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), where.port) : listens;
+  if (!is_wildcard(listens)) {
+    return listens;
+  }
+  const model::Member* const self = context_.own_entry();
+  const std::string peer = context_.claimed_address().empty() && self != nullptr
+                               ? self->peer_address
+                               : context_.first_address();
+  return fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), split_address(listens).port);
 }
 
 base::Status Node::Impl::open_cluster_addresses() {
@@ -480,20 +489,22 @@ base::Status Node::Impl::open_cluster_addresses() {
     redis.seed = context_.prng.next();
     redis.channels = &parts.channels;
     redis.tracking = &parts.tracking;
+    const std::map<std::string, std::string>& given = context_.options.advertise_redis_cluster;
+    reached[keyspace] = given.contains(keyspace) ? given.at(keyspace) : reached_at(listens);
     ClusterAddress& opened = parts.cluster_addresses.emplace_back();
     opened.view =
         std::make_unique<SlotView>(SlotView::Parts{.router = parts.distribution->router(),
                                                    .reports = parts.distribution->reports(),
+                                                   .store = *parts.store,
                                                    .self = context_.identity.node,
                                                    .keyspace = keyspace,
-                                                   .address = reached_at(listens)});
+                                                   .address = reached[keyspace]});
     redis.cluster = opened.view.get();
     opened.server = std::make_unique<gateway::resp::Server>(
         environment.executor, environment.network, parts.distribution->router(), std::move(redis),
         reporting_);
     port::Network* const own = environment.redis_cluster_network;
     OSTRAKA_TRY(opened.server->listen(own == nullptr ? environment.network : *own, listens));
-    reached[keyspace] = reached_at(listens);
   }
   parts.distribution->announce(std::move(reached));
   return {};

@@ -94,8 +94,8 @@ Promises promises_of_quorums(int copies, const model::Replication& chosen) {
       reads + writes > copies
           ? fmt::format(
                 "every write that was answered before it began, or a later one, since R + W > N "
-                "({} + {} > {}), unless a stand-in took the write for a copy that was away; not "
-                "linearizable",
+                "({} + {} > {}), unless a stand-in took the write or answered the read for a "
+                "copy that was away: then an older value, or none; not linearizable",
                 reads, writes, copies)
           : fmt::format(
                 "an older value than an answered write, also the client's own, since R + W <= N "
@@ -111,9 +111,10 @@ Promises promises_of_quorums(int copies, const model::Replication& chosen) {
           .read = fmt::format("{}; {}", overlap, conflicts),
           .loss = writes == 1 ? "the writes that only it had, if its disk is lost"
                               : nothing_lost_with(writes - 1),
-          .outage = spare == 0 ? "reads or writes of its keys, unless another node stands in"
-                               : fmt::format("nothing, while at most {} of a key {} away",
-                                             copies_in_words(spare), spare == 1 ? "is" : "are")};
+          .outage = spare < 0    ? "all reads or writes already, until there are more nodes"
+                    : spare == 0 ? "reads or writes of its keys, unless another node stands in"
+                                 : fmt::format("nothing, while at most {} of a key {} away",
+                                               copies_in_words(spare), spare == 1 ? "is" : "are")};
 }
 
 }  // namespace
@@ -156,8 +157,9 @@ Promises promises_of(const model::KeyspaceRecord& keyspace, int voters) {
   }
   model::KeyspaceRecord as_it_is = keyspace;
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
-  // A lone copy is the same under every kind.
-  Promises promises = voters <= 1 ? promises_of_consensus(1) : promises_of(as_it_is);
+  // A lone copy is the same under every kind with a log.
+  const bool has_log = keyspace.replication.kind != model::ReplicationKind::leaderless;
+  Promises promises = has_log && voters <= 1 ? promises_of_consensus(1) : promises_of(as_it_is);
   promises.write += fmt::format(" ({} wanted)", keyspace.replicas);
   return promises;
 }

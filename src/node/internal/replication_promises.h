@@ -18,7 +18,7 @@ struct Promises {
 
 // Of a keyspace that has all of its copies.
 [[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace);
-// Of one in shards, of which one has no more than so many voters.
+// Of one with a shard that has only so many voters, or a ring that has only so many nodes.
 [[nodiscard]] Promises promises_of(const model::KeyspaceRecord& keyspace, int voters);
 // What a client gets after OSTRAKA.SESSION.
 [[nodiscard]] std::string promise_to_sessions(const model::KeyspaceRecord& keyspace);

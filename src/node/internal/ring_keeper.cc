@@ -1,6 +1,7 @@
 #include "node/internal/ring_keeper.h"
 
 #include "leaderless/owners.h"
+#include "node/internal/json_text.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -44,6 +45,35 @@ const char* place_on_ring(bool is_now, bool is_next) {
 }
 
 }  // namespace
+
+std::string with_local_view(std::string answer, const store::Store& store,
+                            const leaderless::Service& service) {
+  using Json = nlohmann::ordered_json;
+  Json view = Json::parse(answer, nullptr, /*allow_exceptions=*/false);
+  if (!view.is_object() || !view["ring"].is_object() || !view["ring"]["nodes"].is_array() ||
+      !view["shortcomings"].is_array()) {
+    return answer;
+  }
+  const std::vector<model::Member>& members = store.members();
+  for (Json& row : view["ring"]["nodes"]) {
+    const auto member = std::ranges::find_if(members, [&row](const model::Member& each) {
+      return row.is_object() && row["node"] == each.name;
+    });
+    if (member == members.end()) {
+      continue;
+    }
+    const bool answers = service.is_live(member->id);
+    if (row["answers"] != answers) {
+      view["shortcomings"].push_back(
+          fmt::format("{} answers {}: check the link", member->name,
+                      answers ? "this node, but not the leader of databases 0 to 15"
+                              : "the leader of databases 0 to 15, but not this node"));
+    }
+    row["answers"] = answers;
+    row["gossip"] = service.gossip_of(member->id);
+  }
+  return to_text(view);
+}
 
 void RingKeeper::on_directory(const model::Directory& directory) {
   std::vector<Definition> rings = rings_of(directory);
@@ -188,13 +218,14 @@ void RingKeeper::add_to_keyspace(const model::KeyspaceRecord& keyspace,
   nlohmann::ordered_json nodes = nlohmann::ordered_json::array();
   for (const model::Member& member : parts_.store.members()) {
     const auto state = parts_.service.state_of(keyspace.id, member.id);
+    const bool answers = parts_.service.is_live(member.id);
     nodes.push_back({{"node", member.name},
                      {"place", place_on_ring(now.contains(member.id), next.contains(member.id))},
                      {"weight", next.contains(member.id) ? next.at(member.id).weight : 0},
                      {"gossip", parts_.service.gossip_of(member.id)},
-                     {"answers", state.has_value()},
+                     {"answers", answers},
                      {"hands_off", state.has_value() && state->has_strays}});
-    if (!state.has_value() && (now.contains(member.id) || next.contains(member.id))) {
+    if (!answers && (now.contains(member.id) || next.contains(member.id))) {
       view["shortcomings"].push_back(
           fmt::format("{} does not answer: its keys have a copy less", member.name));
     }
@@ -223,6 +254,12 @@ void RingKeeper::add_to_nodes(const model::Directory& directory,
   for (const Definition& ring : rings_of(directory)) {
     const auto next = ring.layout.nodes(ring.layout.next);
     for (std::size_t i = 0; i < members.size(); ++i) {
+      // At the level `one` a node that is cut off takes writes alone, whatever the quorums are.
+      if (!members[i].is_live) {
+        const auto record =
+            std::ranges::find(directory.keyspaces, ring.id, &model::KeyspaceRecord::id);
+        nodes[i]["may_hold_only_copy"].push_back(record->name);
+      }
       if (!may_hold(members[i], ring)) {
         continue;
       }

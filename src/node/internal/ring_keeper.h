@@ -25,6 +25,11 @@
 
 namespace ostraka::node {
 
+// The answer to /admin/keyspace/show is made by the leader of the home shard, but requests go by
+// what the connected node reaches: this puts that node's view into the ring's table.
+[[nodiscard]] std::string with_local_view(std::string answer, const store::Store& store,
+                                          const leaderless::Service& service);
+
 class RingKeeper {
  public:
   struct Parts {

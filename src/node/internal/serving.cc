@@ -1,11 +1,13 @@
 #include "node/internal/serving.h"
 
 #include "node/cluster.h"
+#include "replica/membership_target.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -30,6 +32,13 @@ const char* text_of(protocol::Role role) {
   return "unknown";
 }
 
+// Identifiers are never used again. A node that joins also applies memberships from before its own.
+bool is_removed_by(const model::Configuration& committed, model::NodeId node) {
+  const std::vector<model::Member> members = all_members(committed);
+  return node < replica::next_node_id(committed) &&
+         std::ranges::find(members, node, &model::Member::id) == members.end();
+}
+
 }  // namespace
 
 Serving::Serving(NodeContext& node)
@@ -47,6 +56,13 @@ void Serving::begin() {
   leaderless_since_ = node_.now();
   housekeeping_->arm(node_.now() + kHousekeeping);
   address_change_.begin();
+  // Its removal may be in the checkpoint, and is then not applied again.
+  if (replica::Replica* const home = node_.replica()) {
+    const auto committed = home->state_machine().configuration();
+    if (committed != nullptr && is_removed_by(*committed, node_.identity.node)) {
+      node_.retire();
+    }
+  }
 }
 
 void Serving::on_protocol_message(peer::ReceivedMessage& received) {
@@ -144,8 +160,7 @@ void Serving::on_removed(model::ShardId shard) {
   if (shard != kShard) {
     return;  // the directory says when the copy is deleted
   }
-  node_.log(LogLevel::warning,
-            "this node was removed from the cluster; it serves nothing any more");
+  node_.retire();
 }
 
 void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {

@@ -1,6 +1,7 @@
 #include "node/internal/slot_view.h"
 
 #include "codec/position.h"
+#include "node/internal/wildcard_address.h"
 #include "port/address.h"
 
 #include <fmt/format.h>
@@ -50,7 +51,8 @@ std::optional<model::KeyspaceId> SlotView::keyspace() const {
 }
 
 const gateway::resp::SlotMap& SlotView::slots() const {
-  if (made_of_ != parts_.reports.changes()) {
+  if (made_of_ != parts_.reports.changes() || members_ != parts_.store.members().size()) {
+    members_ = parts_.store.members().size();
     made_of_ = parts_.reports.changes();
     make();
   }
@@ -62,7 +64,10 @@ void SlotView::make() const {
   std::map<model::NodeId, std::string> addresses{{parts_.self, parts_.address}};
   for (const model::NodeRecord& node : parts_.router.map().directory().nodes) {
     const auto at = node.cluster_addresses.find(parts_.keyspace);
-    if (at != node.cluster_addresses.end()) {
+    // The directory keeps the record of a removed node.
+    const std::vector<model::Member>& members = parts_.store.members();
+    if (at != node.cluster_addresses.end() &&
+        std::ranges::find(members, node.id, &model::Member::id) != members.end()) {
       addresses.emplace(node.id, at->second);
     }
   }
@@ -73,7 +78,10 @@ void SlotView::make() const {
       map_.self = map_.nodes.size();
     }
     places.emplace(node, map_.nodes.size());
-    map_.nodes.push_back({.id = identifier_of(node), .host = where.host, .port = where.port});
+    map_.nodes.push_back({.id = identifier_of(node),
+                          .host = is_wildcard(address) ? std::string() : where.host,
+                          .port = where.port,
+                          .is_reachable = parts_.reports.is_connected(node)});
   }
   const model::KeyspaceRecord* keyspace = record();
   if (keyspace == nullptr) {

@@ -8,6 +8,7 @@
 #include "model/directory.h"
 #include "node/internal/shard_reports.h"
 #include "router/cluster_router.h"
+#include "store/store.h"
 
 #include <cstdint>
 #include <memory>
@@ -28,6 +29,7 @@ class SlotView final : public gateway::resp::ClusterView {
   struct Parts {
     const router::ClusterRouter& router;
     const ShardReports& reports;
+    const store::Store& store;
     model::NodeId self;
     std::string keyspace;  // its name
     std::string address;   // where clients reach this node for it
@@ -45,6 +47,7 @@ class SlotView final : public gateway::resp::ClusterView {
   Parts parts_;
   // Of what `map_` was made: ShardReports::changes().
   mutable std::optional<std::uint64_t> made_of_;
+  mutable std::size_t members_ = 0;  // and how many the cluster had then
   mutable gateway::resp::SlotMap map_;
 };
 
