@@ -13,7 +13,7 @@ _ostraka() {
   esac
   case $path in
     '') words='--help --version backup bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
-    'server') words='--aclfile --advertise --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --log-io --log-level --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file' ;;
+    'server') words='--aclfile --advertise --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --log-io --log-level --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;
     'leader') words='--help transfer' ;;
@@ -27,7 +27,7 @@ _ostraka() {
     'node list') words='--cacert --cert --endpoint --help --json --key --load --password --password-file --tls' ;;
     'node drain') words='--cacert --cert --endpoint --help --json --key --name --no-wait --password --password-file --tls' ;;
     'node undrain') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
-    'node remove') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
+    'node remove') words='--cacert --cert --endpoint --force --help --json --key --name --password --password-file --tls' ;;
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls' ;;

@@ -157,6 +157,12 @@ class MemberCommand final : public Command {
     } else {
       call.path = promote_->parsed() ? "/admin/member/promote" : "/admin/member/remove";
     }
+    if (remove_->parsed()) {
+      const Json nodes = ask_quietly(endpoint_, {.path = "/admin/nodes"}).json;
+      if (const std::string risk = risk_of_removal(nodes, name_); !risk.empty()) {
+        complain("warning: " + risk);
+      }
+    }
     Json answer;
     if (const int code = ask(endpoint_, std::move(call), answer); code != kExitOk) {
       return code;

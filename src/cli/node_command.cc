@@ -36,6 +36,25 @@ Json in_megabytes(Json nodes) {
   return nodes;
 }
 
+// "zone=a,host=m7" is two labels, as in 'ostraka server --label'. A comma that no LABEL= follows
+// belongs to the value.
+std::vector<std::string> split_labels(const std::vector<std::string>& words) {
+  std::vector<std::string> labels;
+  for (const std::string& word : words) {
+    for (std::size_t begin = 0; begin <= word.size();) {
+      const std::size_t end = std::min(word.find(',', begin), word.size());
+      const std::string piece = word.substr(begin, end - begin);
+      if (begin == 0 || piece.contains('=')) {
+        labels.push_back(piece);
+      } else {
+        labels.back() += "," + piece;
+      }
+      begin = end + 1;
+    }
+  }
+  return labels;
+}
+
 class NodeCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
@@ -57,6 +76,8 @@ class NodeCommand final : public Command {
         "Instead: processor, memory, disk; and what is sent, read and written a second");
     drain_->add_flag("--no-wait", no_wait_,
                      "Only give the order; 'ostraka node list' shows the rest");
+    remove_->add_flag("--force", force_,
+                      "Also when it does not answer and may hold the only copy of some writes");
     label_->add_option("labels", labels_, "LABEL=VALUE …; they replace those it had");
     list_->footer("Example: ostraka node list");
     drain_->footer(
@@ -78,7 +99,10 @@ class NodeCommand final : public Command {
       return list();
     }
     Json answer;
-    int code = change(answer);
+    int code = remove_->parsed() ? check_removal() : kExitOk;
+    if (code == kExitOk) {
+      code = change(answer);
+    }
     if (code == kExitOk && (remove_->parsed() || (drain_->parsed() && !no_wait_))) {
       code = await_drained();
     }
@@ -120,6 +144,26 @@ class NodeCommand final : public Command {
     return kExitOk;
   }
 
+  // Before the drain begins, so that a refusal changes nothing.
+  int check_removal() {
+    Json nodes;
+    const int code = ask(endpoint_, {.path = "/admin/nodes"}, nodes);
+    return code != kExitOk || accepts_risk(nodes) ? code : kExitFailed;
+  }
+
+  bool accepts_risk(const Json& nodes) {
+    const std::string risk = risk_of_removal(nodes, name_);
+    if (!risk.empty() && !force_) {
+      complain(fmt::format(
+          "{0}: bring it back, so that it hands them over, or give them up with 'ostraka node "
+          "remove {1} --force'",
+          risk, name_));
+    } else if (!risk.empty() && !std::exchange(has_warned_, true)) {
+      complain("warning: " + risk);
+    }
+    return risk.empty() || force_;
+  }
+
   int change(Json& answer) {
     Json body{{"name", name_}};
     if (label_->parsed()) {
@@ -127,7 +171,7 @@ class NodeCommand final : public Command {
     } else {
       body["draining"] = !undrain_->parsed();
     }
-    for (const std::string& label : labels_) {
+    for (const std::string& label : split_labels(labels_)) {
       const std::size_t equals = label.find('=');
       if (equals == 0 || equals == std::string::npos) {
         complain("'" + label + "' is not LABEL=VALUE");
@@ -176,7 +220,8 @@ class NodeCommand final : public Command {
       std::fflush(stdout);
     }
     if (copies == "0") {
-      return kExitOk;
+      // A node that fell silent during the drain was given up, not emptied.
+      return !remove_->parsed() || accepts_risk(answer) ? kExitOk : kExitFailed;
     }
     if (cell(*node, "irreplaceable") == copies) {
       complain(why_copies_stay(*node));
@@ -190,6 +235,8 @@ class NodeCommand final : public Command {
   std::vector<std::string> labels_;
   bool shows_load_ = false;
   bool no_wait_ = false;
+  bool force_ = false;
+  bool has_warned_ = false;
   std::string shown_;  // of the progress, last
   CLI::App* list_ = nullptr;
   CLI::App* drain_ = nullptr;

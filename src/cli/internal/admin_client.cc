@@ -18,6 +18,24 @@ using Json = nlohmann::ordered_json;
 const base::Duration kAdminLimit = base::Duration::seconds(15);
 const EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
 
+// Labels are users' text, and a terminal would act on control characters. Other UTF-8 stays.
+std::string escape_controls(std::string_view text) {
+  std::string shown;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(text[i]);
+    const auto next = static_cast<unsigned char>(i + 1 < text.size() ? text[i + 1] : '\0');
+    if (byte == 0xc2 && next >= 0x80 && next < 0xa0) {  // U+0080 to U+009F
+      shown += fmt::format("\\x{:02x}\\x{:02x}", byte, next);
+      ++i;
+    } else if (byte < 0x20 || byte == 0x7f) {
+      shown += fmt::format("\\x{:02x}", byte);
+    } else {
+      shown.push_back(text[i]);
+    }
+  }
+  return shown;
+}
+
 }  // namespace
 
 void AdminEndpoint::declare(CLI::App& app) {
@@ -124,7 +142,7 @@ void print_table(const Json& rows, const std::vector<const char*>& columns) {
   for (const char* column : columns) {
     std::size_t width = std::string_view(column).size();
     for (const Json& row : rows) {
-      width = std::max(width, cell(row, column).size());
+      width = std::max(width, escape_controls(cell(row, column)).size());
     }
     widths.push_back(width);
   }
@@ -134,7 +152,7 @@ void print_table(const Json& rows, const std::vector<const char*>& columns) {
   fmt::print("\n");
   for (const Json& row : rows) {
     for (std::size_t i = 0; i < columns.size(); ++i) {
-      fmt::print("{:<{}}  ", cell(row, columns[i]), widths[i]);
+      fmt::print("{:<{}}  ", escape_controls(cell(row, columns[i])), widths[i]);
     }
     fmt::print("\n");
   }

@@ -46,4 +46,19 @@ std::string why_copies_stay(const nlohmann::ordered_json& node) {
           : "they leave when one joins");
 }
 
+std::string risk_of_removal(const nlohmann::ordered_json& answer, const std::string& name) {
+  if (!answer.is_object()) {
+    return {};
+  }
+  for (const auto& node : flat(answer.value("nodes", nlohmann::ordered_json::array()))) {
+    if (cell(node, "name") == name && node.contains("may_hold_only_copy")) {
+      return fmt::format(
+          "{} does not answer, and may hold the only copy of some writes to leaderless keyspaces "
+          "({})",
+          name, cell(node, "may_hold_only_copy"));
+    }
+  }
+  return {};
+}
+
 }  // namespace ostraka::cli

@@ -13,4 +13,8 @@ namespace ostraka::cli {
 // Why the copies of a drained node stay, and what helps. `node`: its row in that answer.
 [[nodiscard]] std::string why_copies_stay(const nlohmann::ordered_json& node);
 
+// Which writes the removal of that node may lose; empty when none. `answer`: of /admin/nodes.
+[[nodiscard]] std::string risk_of_removal(const nlohmann::ordered_json& answer,
+                                          const std::string& name);
+
 }  // namespace ostraka::cli

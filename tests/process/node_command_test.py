@@ -1,0 +1,62 @@
+"""`ostraka node` on real nodes: labels, and the removal of a node that may hold the only copy of
+writes to a leaderless keyspace. The removed node then refuses its clients."""
+
+import json
+import sys
+
+from backups import wait_for_backups
+from harness import Cluster, wait_until
+from shards_test import ostraka
+
+
+def row_of(node, name):
+    status, body = node.get("/admin/nodes")
+    rows = json.loads(body)["nodes"] if status == 200 else []
+    return next((row for row in rows if row["name"] == name), {})
+
+
+def check_labels(node):
+    def stored(*labels):
+        return json.loads(ostraka(node, "node", "label", "n1", *labels, "--json"))["labels"]
+    assert stored("zone=a,host=m7") == {"zone": "a", "host": "m7"}
+    assert stored("note=x,y", "zone=b") == {"note": "x,y", "zone": "b"}
+    for shown in (ostraka(node, "node", "label", "n1", "note=\x1b[2J\n\u009bé"),
+                  ostraka(node, "node", "list")):
+        assert r"note=\x1b[2J\x0a\xc2\x9bé" in shown, shown
+
+
+def check_removal(cluster):
+    leader = cluster.wait_for_leader()
+    silent = next(node for node in cluster.nodes if node is not leader)
+    ostraka(leader, "keyspace", "create", "carts", "--db", "23", "--replication", "leaderless",
+            "--replicas", "2", "--read", "1", "--write", "1")
+    silent.pause()
+    wait_until(lambda: row_of(leader, silent.name).get("copies") == 0 or
+               "may_hold_only_copy" in row_of(leader, silent.name), 30, "it is found silent")
+    refusal = ostraka(leader, "node", "remove", silent.name, code=1)
+    assert "only copy" in refusal and "(carts)" in refusal and "--force" in refusal, refusal
+    assert row_of(leader, silent.name)["draining"] is False
+    assert "is removed" in ostraka(leader, "node", "remove", silent.name, "--force")
+    silent.resume()
+
+    def is_refused():
+        try:
+            with silent.client() as client:
+                return "was removed" in str(client.pipeline([("SELECT", 23)])[0])
+        except OSError:  # its connections are closed when it learns of its removal
+            return False
+    wait_until(is_refused, 30, "the removed node refuses clients")
+    assert silent.get("/ready")[0] == 503
+    assert silent.stop() == 0
+
+
+def main():
+    with Cluster(3, flags=("--dead-after", "3")) as cluster:
+        cluster.start_all()
+        wait_for_backups(cluster)
+        check_labels(cluster.nodes[0])
+        check_removal(cluster)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
