@@ -29,12 +29,18 @@ inline constexpr ClusterVersion kClusterVersionPast{3};
 inline constexpr ClusterVersion kClusterVersionCutting{3};
 // The first one in which keyspaces are replicated other than by consensus.
 inline constexpr ClusterVersion kClusterVersionReplication{3};
-// Replicas compare checksums, and snapshots state how many records they hold.
+// Replicas compare checksums.
 inline constexpr ClusterVersion kClusterVersionVerification{4};
 // The controller maintains the voters of the home shard.
 inline constexpr ClusterVersion kClusterVersionManagedVoters{4};
 // The directory stores the pipeline order of a keyspace.
 inline constexpr ClusterVersion kClusterVersionPipelineOrder{4};
+// Cursors of SCAN and its relatives are below 2^53.
+inline constexpr ClusterVersion kClusterVersionShortCursors{4};
+// APPEND carries the size limit of a string in its log entry.
+inline constexpr ClusterVersion kClusterVersionAppendLimit{4};
+// The owner of a leaderless key writes for another node only under that node's lease.
+inline constexpr ClusterVersion kClusterVersionForwardLeases{4};
 // The highest version that this program knows. Version 2 brought the entry that raises the version,
 // larger entries and frames, and shards; versions 3 and 4 brought what is named above.
 inline constexpr ClusterVersion kClusterVersionNewest{4};
