@@ -35,6 +35,9 @@ struct LeasePromise {
 // will notice within a few heartbeats, so ask again soon.
 [[nodiscard]] base::Duration draw_election_timeout(const Settings& settings, bool leader_gone,
                                                    base::Prng& prng);
+// Only so many rounds in a row are that short. Each round discards the answers to the one before,
+// so nodes whose round trip is longer than a short round would never elect a leader.
+inline constexpr std::uint32_t kShortRoundsMax = 8;
 // A little apart from the other followers whose leader went away.
 [[nodiscard]] base::Duration draw_early_campaign(const Settings& settings, base::Prng& prng);
 

@@ -81,6 +81,7 @@ struct Election {
   base::Instant heard_leader;       // last word of the current leader
   base::Instant heard_candidate;    // last step of a phase 1; the origin = none
   bool leader_unreachable = false;  // connections to it broke since
+  std::uint32_t short_rounds = 0;   // left, since it became unreachable
   std::uint64_t campaign = 0;       // numbers rounds of pre_prepare
   model::LogIndex learned;          // candidate: chosen up to here, as a reporter said
   AppendToken recorded;             // what was adopted is durable when this is

@@ -325,6 +325,7 @@ void Raft::on(const PeerUnreachable& event) {
   }
   // Permission to campaign early, a little apart from the others, never within the promise.
   parts_.election.leader_unreachable = true;
+  parts_.election.short_rounds = kShortRoundsMax;
   const base::Instant deadline =
       std::max(now_, parts_.promise.until) + draw_early_campaign(settings_, prng_);
   if (deadline < parts_.election.deadline) {

@@ -60,6 +60,7 @@ struct Election {
   LazyTimer timer{kElectionTimer};
   base::Instant heard_leader;       // last word of the current leader
   bool leader_unreachable = false;  // connections to it broke since
+  std::uint32_t short_rounds = 0;   // left, since it became unreachable
   std::uint64_t campaign = 0;       // numbers pre-vote rounds
 };
 

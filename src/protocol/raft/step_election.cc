@@ -284,8 +284,10 @@ void Raft::leave_leadership() {
 
 void Raft::restart_election_period() {
   Election& election = parts_.election;
-  const bool leader_gone = role_ == Role::pre_candidate && election.leader_unreachable;
-  election.timeout = draw_election_timeout(settings_, leader_gone, prng_);
+  const bool is_short =
+      role_ == Role::pre_candidate && election.leader_unreachable && election.short_rounds > 0;
+  election.short_rounds -= is_short ? 1 : 0;
+  election.timeout = draw_election_timeout(settings_, is_short, prng_);
   postpone_election(now_ + election.timeout);
 }
 
