@@ -45,6 +45,17 @@ bool goes_back_to_its_leader(const ShardPicture& shard) {
   return copy != shard.replicas.end() && copy->voter && copy->fit;
 }
 
+// A merge freezes the right shard first, which stalls its writes. So it begins only when the left
+// shard can absorb: the same nodes vote in both, and all of them are current.
+bool can_absorb(const ShardPicture& left, const ShardPicture& right) {
+  return left.replicas.size() == right.replicas.size() && !left.ordered.has_value() &&
+         std::ranges::all_of(left.replicas, [&right](const ReplicaPicture& replica) {
+           return replica.voter && replica.caught_up &&
+                  std::ranges::find(right.replicas, replica.node, &ReplicaPicture::node) !=
+                      right.replicas.end();
+         });
+}
+
 class Planner {
  public:
   Planner(const Picture& picture, const Limits& limits)
@@ -172,11 +183,11 @@ class Planner {
     }
   }
 
-  // The replicas of both stand together by now; their leaders may not.
+  // When the replicas of both stand together; their leaders may not.
   void merge(std::size_t right) {
     const ShardPicture& shard = picture_.shards[right];
     const ShardPicture& left = picture_.shards[right - 1];
-    if (left.changing || has_step_[right - 1] || left.replicas.size() != shard.replicas.size()) {
+    if (left.changing || has_step_[right - 1] || !can_absorb(left, shard)) {
       return;
     }
     if (left.leader != shard.leader) {

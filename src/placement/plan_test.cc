@@ -189,5 +189,93 @@ TEST(Plan, APlannerThatRemovesFirstIsCaught) {
   EXPECT_NE(cluster.harm().find("of 2 voters are alive"), std::string::npos) << cluster.harm();
 }
 
+void remove_node(Picture& picture, std::uint32_t node) {
+  std::erase_if(picture.nodes, [node](const NodePicture& each) { return each.id.value() == node; });
+}
+
+// One shard on nodes 1 to 5, led by node 1, in a cluster of so many.
+Picture five_replicas_among(std::uint32_t nodes) {
+  Picture picture = new_cluster(5, 1, orders(5));
+  picture.shards[0].leader = model::NodeId(1);
+  for (std::uint32_t id = 6; id <= nodes; ++id) {
+    picture.nodes.push_back(testing::node_in(id, 0));
+  }
+  return picture;
+}
+
+TEST(Plan, ReplacesTwoRemovedVoters) {
+  Picture picture = five_replicas_among(7);
+  remove_node(picture, 4);
+  remove_node(picture, 5);
+  Rehearsal cluster(picture, kSpeed);
+  settle(cluster, 50);
+  for (const std::uint32_t node : {1U, 2U, 3U, 6U, 7U}) {
+    EXPECT_EQ(copies_on(cluster.picture(), node), 1U) << node;
+  }
+  EXPECT_EQ(cluster.picture().shards[0].replicas.size(), 5U);
+}
+
+TEST(Plan, DropsRemovedVotersThatNoMemberCanReplace) {
+  Picture picture = five_replicas_among(5);
+  remove_node(picture, 4);
+  remove_node(picture, 5);
+  Rehearsal cluster(picture, kSpeed);
+  settle(cluster, 50);
+  EXPECT_EQ(cluster.picture().shards[0].replicas.size(), 3U);
+  EXPECT_EQ(cluster.harm(), "");
+}
+
+TEST(Plan, DropsARemovedLearner) {
+  Picture picture = five_replicas_among(5);
+  picture.shards[0].replicas.push_back(
+      {.node = model::NodeId(6), .voter = false, .caught_up = false});
+  const Plan next = plan(picture, {});
+  ASSERT_EQ(next.steps.size(), 1U);
+  EXPECT_EQ(next.steps[0].kind, StepKind::remove_learner);
+  EXPECT_EQ(next.steps[0].node, model::NodeId(6));
+}
+
+// Two shards on four nodes that differ in one replica; an operator wants them merged.
+Picture neighbours_apart() {
+  Picture picture = new_cluster(4, 2, orders(3, {"zone"}), 3);
+  const auto put = [](ShardPicture& shard, std::initializer_list<std::uint32_t> nodes) {
+    shard.replicas.clear();
+    for (const std::uint32_t node : nodes) {
+      shard.replicas.push_back({.node = model::NodeId(node)});
+    }
+    shard.leader = model::NodeId(2);
+  };
+  put(picture.shards[0], {1, 2, 3});
+  put(picture.shards[1], {2, 3, 4});
+  picture.shards[1].joins = true;
+  return picture;
+}
+
+void expect_merged_without_a_failed_attempt(const Picture& picture) {
+  Rehearsal cluster(picture, kSpeed);
+  for (int turn = 0; turn < 50 && cluster.picture().shards.size() == 2; ++turn) {
+    const Plan next = plan(cluster.picture(), {.merge = true});
+    cluster.carry_out(next.steps);
+    cluster.advance(1);
+    const bool froze =
+        std::ranges::find(next.steps, StepKind::merge, &Step::kind) != next.steps.end();
+    ASSERT_EQ(froze, cluster.picture().shards.size() == 1) << "turn " << turn;
+  }
+  EXPECT_EQ(cluster.picture().shards.size(), 1U);
+}
+
+TEST(Plan, AnOrderedMergeOverridesAnEarlierMove) {
+  Picture picture = neighbours_apart();
+  picture.shards[1].copies_rest = true;
+  expect_merged_without_a_failed_attempt(picture);
+}
+
+TEST(Plan, AnOrderedMergeFollowsALeftShardThatWasMovedAgainstTheSpread) {
+  Picture picture = neighbours_apart();
+  picture.shards[0].replicas[2].node = model::NodeId(4);  // in the zone of node 1
+  picture.shards[0].copies_rest = true;
+  expect_merged_without_a_failed_attempt(picture);
+}
+
 }  // namespace
 }  // namespace ostraka::placement

@@ -143,7 +143,8 @@ bool Rehearsal::split(const ShardPicture& shard) {
 bool Rehearsal::merge(ShardPicture& left, const Step& step) {
   const ShardPicture* right = find(step.other);
   if (right == nullptr || right != &left + 1 || right->leader != left.leader ||
-      right->replicas.size() != left.replicas.size()) {
+      !std::ranges::is_permutation(right->replicas, left.replicas, {}, &ReplicaPicture::node,
+                                   &ReplicaPicture::node)) {
     return false;
   }
   left.bytes += right->bytes;

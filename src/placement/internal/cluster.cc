@@ -107,8 +107,8 @@ Misplacement misplacement(const Policy& policy, std::span<Place* const> copies) 
   return sum;
 }
 
-Cluster::Cluster(const Picture& picture, const model::KeyspaceRecord* extra)
-    : picture_(picture), unknown_{.id = {}, .alive = false, .given_up = true} {
+Cluster::Cluster(const Picture& picture, const model::KeyspaceRecord* extra) : picture_(picture) {
+  find_removed();
   add_places();
   add_domains(kHost);
   for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
@@ -129,17 +129,38 @@ Cluster::Cluster(const Picture& picture, const model::KeyspaceRecord* extra)
   add_up();
 }
 
+void Cluster::find_removed() {
+  std::vector<bool> is_known(kNodeIdMax + 1);
+  const auto is_new = [&is_known](model::NodeId node) {
+    if (node.value() > kNodeIdMax || is_known[node.value()]) {
+      return false;
+    }
+    is_known[node.value()] = true;
+    return true;
+  };
+  for (const NodePicture& node : picture_.nodes) {
+    is_new(node.id);
+  }
+  removed_.push_back({.id = {}, .alive = false, .given_up = true});
+  for (const ShardPicture& shard : picture_.shards) {
+    for (const ReplicaPicture& replica : shard.replicas) {
+      if (is_new(replica.node)) {
+        removed_.push_back({.id = replica.node, .alive = false, .given_up = true});
+      }
+    }
+  }
+}
+
 void Cluster::add_places() {
-  places_.resize(picture_.nodes.size() + 1);
-  places_.front().node = &unknown_;
-  for (std::size_t i = 0; i < picture_.nodes.size(); ++i) {
-    const NodePicture& node = picture_.nodes[i];
-    places_[i + 1].node = &node;
-    places_[i + 1].capacity = capacity_of(node);
-    staying_ += places_[i + 1].stays() ? 1 : 0;
-    if (node.id.value() <= kNodeIdMax) {
-      index_.resize(std::max<std::size_t>(index_.size(), node.id.value() + 1));
-      index_[node.id.value()] = static_cast<std::uint32_t>(i + 1);
+  places_.resize(removed_.size() + picture_.nodes.size());
+  for (std::size_t i = 0; i < places_.size(); ++i) {
+    Place& place = places_[i];
+    place.node = i < removed_.size() ? &removed_[i] : &picture_.nodes[i - removed_.size()];
+    place.capacity = capacity_of(*place.node);
+    staying_ += place.stays() ? 1 : 0;
+    if (const std::uint32_t id = place.node->id.value(); id <= kNodeIdMax) {
+      index_.resize(std::max<std::size_t>(index_.size(), id + 1));
+      index_[id] = static_cast<std::uint32_t>(i);
     }
   }
 }

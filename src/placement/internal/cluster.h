@@ -90,8 +90,8 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
-  [[nodiscard]] std::span<Place> places() { return std::span(places_).subspan(1); }
-  // A node that is not in the picture is one that was given up.
+  [[nodiscard]] std::span<Place> places() { return std::span(places_).subspan(removed_.size()); }
+  // A node that is not in the picture was removed, and counts as given up.
   [[nodiscard]] Place& at(model::NodeId node);
   // Null for a keyspace that is unknown.
   [[nodiscard]] Policy* policy_of(model::KeyspaceId keyspace);
@@ -126,6 +126,7 @@ class Cluster {
                                      double threshold) const;
 
  private:
+  void find_removed();
   void add_places();
   void add_labels(const model::KeyspaceRecord& keyspace);
   void add_domains(const std::string& label);
@@ -135,8 +136,10 @@ class Cluster {
   [[nodiscard]] double size_of(const Amounts& amounts) const;
 
   const Picture& picture_;
-  const NodePicture unknown_;
-  std::vector<Place> places_;         // the first stands for nodes that are not in the picture
+  // Nodes that shards name and the picture does not; the first stands for "no node". Each needs a
+  // place of its own, because the step that drops its replica has to name it.
+  std::vector<NodePicture> removed_;
+  std::vector<Place> places_;         // those of removed_, then those of the picture
   std::vector<std::uint32_t> index_;  // into places_, by the number of the node
   std::vector<std::string> labels_;   // "host" first
   std::vector<Policy> policies_;      // sorted by keyspace

@@ -125,9 +125,14 @@ std::optional<Verdict> Judge::verdict_on(const CopyMove& move) {
 }
 
 // Under consensus never an even number. Where nodes are missing, the shard keeps as many as it has:
-// a dead voter that nobody replaces may come back.
+// a dead voter that nobody replaces may come back. A removed voter cannot, and only raises the
+// quorum: five voters become three when the cluster has fewer than five members left.
 std::size_t Judge::voters_wanted() const {
-  const std::size_t now = voters_.size();
+  constexpr std::size_t kRedundantMin = 3;
+  const std::size_t members = cluster_.places().size();
+  const std::size_t now = members >= kRedundantMin && members < voters_.size()
+                              ? voters_of(members, *policy_->keyspace)
+                              : voters_.size();
   if (now >= policy_->voters) {
     return policy_->voters;
   }
@@ -300,7 +305,7 @@ void Judge::judge_copies(std::size_t wanted, Verdict& verdict) {
     }
   } else {
     verdict.calm = sound == wanted && voters_.size() == wanted;
-    if (verdict.calm && !shard_->copies_rest && is_misplaced()) {
+    if (verdict.calm && (follows_partner() || !shard_->copies_rest) && is_misplaced()) {
       verdict.copy = Urgency::misplaced;
     }
   }
@@ -314,10 +319,16 @@ void Judge::count_as_done(const std::vector<Seat>& seats) {
   }
 }
 
-bool Judge::is_misplaced() { return score(voters_) > cluster_.lowest_misplacement(*policy_); }
+// An operator's merge overrides an earlier move and the spread: the merged shard has the left
+// neighbour's placement in any case.
+bool Judge::follows_partner() const { return partner_ != nullptr && shard_->joins; }
+
+bool Judge::is_misplaced() {
+  return score(voters_) > (follows_partner() ? 0 : cluster_.lowest_misplacement(*policy_));
+}
 
 Misplacement Judge::score(const Places& copies) const {
-  Misplacement sum = misplacement(*policy_, copies);
+  Misplacement sum = follows_partner() ? 0 : misplacement(*policy_, copies);
   for (const Place* copy : copies) {
     sum += outside_partner(*copy);
   }
@@ -372,8 +383,8 @@ Place* Judge::find_place(const std::vector<Base>& bases, Misplacement below, con
     }
     Misplacement fit = below;
     for (const Base& base : bases) {
-      fit = std::min(fit,
-                     base.score + joining(*policy_, base.copies, place) + outside_partner(place));
+      const Misplacement added = follows_partner() ? 0 : joining(*policy_, base.copies, place);
+      fit = std::min(fit, base.score + added + outside_partner(place));
     }
     if (fit >= below || fit > least || place.is_full(shard_->bytes)) {
       continue;

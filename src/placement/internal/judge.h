@@ -82,6 +82,7 @@ class Judge {
   [[nodiscard]] const Seat* useless_learner(std::size_t wanted) const;
   void judge_copies(std::size_t wanted, Verdict& verdict);
   void count_as_done(const std::vector<Seat>& seats);
+  [[nodiscard]] bool follows_partner() const;
   [[nodiscard]] bool is_misplaced();
   [[nodiscard]] Misplacement score(const Places& copies) const;
   [[nodiscard]] Misplacement outside_partner(const Place& place) const;
