@@ -43,6 +43,9 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
   for (const Json& row : answer.value(what, Json::array())) {
     if (!is_shown || is_shown(row)) {
       rows.push_back(row);
+      if (!endpoint.json && row.contains("failure") && row.value("doing", "").empty()) {
+        rows.back()["doing"] = row["failure"];
+      }
       if (!endpoint.json && row.contains("history_ms")) {
         rows.back()["history"] = history_cell(row);
         rows.back()["replication"] = replication_cell(row);

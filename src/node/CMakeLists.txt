@@ -56,6 +56,7 @@ ostraka_module(
     internal/parted_copies.cc
     internal/peer_watch.cc
     internal/piece_versions.cc
+    internal/removal_guard.cc
     internal/repeat_guard.cc
     internal/replication_definition.cc
     internal/replication_promises.cc
@@ -149,6 +150,7 @@ ostraka_module(
     internal/parted_copies.h
     internal/peer_watch.h
     internal/piece_versions.h
+    internal/removal_guard.h
     internal/repeat_guard.h
     internal/replica_shard.h
     internal/replication_definition.h

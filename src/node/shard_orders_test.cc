@@ -259,5 +259,46 @@ TEST_F(ShardOrdersTest, WhatWouldHarmOrMakesNoSenseIsRefusedInWords) {
                    "'n4' does not answer"));
 }
 
+TEST_F(ShardOrdersTest, AMergeThatAPinCancelsIsListedAsFailed) {
+  start_four();
+  ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));
+  ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"({"id":3)"); }));
+  const std::size_t pinned = leads();
+  const std::size_t away = (pinned + 1) % 3 == 0 ? (pinned + 2) % 3 : (pinned + 1) % 3;
+  machines_[away]->crash();  // no merge begins while a replica is missing
+  run_until([] { return false; }, Duration::seconds(4));
+  ASSERT_TRUE(says(post(0, "shard/merge", R"({"shard":2})"), " 200 "));
+  ASSERT_TRUE(says(transfer(pinned, R"(,"pin":true)"), " 200 "));
+  EXPECT_TRUE(run_until([this] {
+    return says(ask(0, "GET", "shards"), "merge failed: one of the two shards was pinned");
+  }));
+}
+
+TEST_F(ShardOrdersTest, ANodeWithAFullDiskIsNotMadeLeader) {
+  start_four();
+  const std::size_t full = (leads() + 1) % 3;
+  machines_[full]->disk.set_capacity(machines_[full]->disk.used_bytes());
+  run_until([] { return false; }, Duration::seconds(3));
+  EXPECT_EQ(add(leads(), 17, "key0", 0), 1);
+  run_until([] { return false; }, Duration::seconds(3));
+  EXPECT_TRUE(says(transfer(full), "is not fit to lead"));
+}
+
+TEST_F(ShardOrdersTest, TheOnlyReplicaIsNotRemovedWithItsNodeUntilThatIsLongSilent) {
+  start_four();
+  const std::size_t from = (leads() + 1) % 3;
+  ASSERT_TRUE(says(move(from, 3), " 200 "));
+  ASSERT_TRUE(says(move_until_over(from, 3), R"("state":"done")"));
+  const std::string remove = R"({"name":"n4"})";
+  ASSERT_TRUE(says(post(0, "keyspace/create",
+                        R"({"name":"single","database":18,"partition":"slots","replicas":1})"),
+                   " 200 "));
+  ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"("copies":["n4"])"); }));
+  machines_[3]->crash();
+  EXPECT_TRUE(says(post(0, "member/remove", remove), "silent for 30 s"));
+  run_until([] { return false; }, Duration::seconds(35));
+  EXPECT_TRUE(says(post(0, "member/remove", remove), " 200 "));
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing

@@ -39,7 +39,8 @@ struct Totals {
 
 // Whether most of what happens in a run is drawn by its seed.
 bool is_random(const sim::Scenario& scenario) {
-  return !scenario.random.empty() || scenario.topologies.every != base::Duration{};
+  return scenario.is_swarm || !scenario.random.empty() ||
+         scenario.topologies.every != base::Duration{};
 }
 
 base::Result<std::vector<sim::Scenario>> load_scenarios(const std::string& wanted) {
@@ -189,7 +190,7 @@ class Campaign {
     }
     (result->violation.empty() ? totals_.passed : totals_.failed) += 1;
     if (trace.is_open()) {
-      trace << result->log;
+      trace << result->drawn << result->log;
     }
     print(scenario, seed, *result);
     return result->record.has_value() ? keep(scenario, seed, *result) : 0;

@@ -149,11 +149,23 @@ DirectoryChange Controller::corrections(const ReadDirectory& now) {
   std::vector<model::ShardRecord> shards = now.directory.shards;
   expecting_ = false;
   take_bounds(shards, parts_.reports.heard());
+  take_splits(shards, parts_.reports.heard());
   for (model::ShardRecord& shard : shards) {
     if (shard.expected) {
-      confirm_split(shard, shards);
-    } else if (const ShardReport* report = report_of(shard.id);
-               report != nullptr && !shard.merged && !is_recovered(now.directory, shard.id)) {
+      expecting_ = true;
+      // Only with bounds that the directory has stored. Otherwise a shard could get two changes
+      // ahead of it, and its reports could not be interpreted.
+      const model::ShardRecord* parent = parent_of(shard, shards);
+      const bool is_stored =
+          parent != nullptr &&
+          parent->bounds ==
+              now.directory.shards[static_cast<std::size_t>(parent - shards.data())].bounds;
+      ask_for_split(shard, is_stored ? parent : nullptr);
+      continue;
+    }
+    announced_.erase(shard.id);
+    if (const ShardReport* report = report_of(shard.id);
+        report != nullptr && !shard.merged && !is_recovered(now.directory, shard.id)) {
       correct_holders(shard, *report);
     }
   }
@@ -205,24 +217,16 @@ bool Controller::has_left(model::ShardId shard, model::NodeId node, const ShardR
   return !comes;
 }
 
-// Done when the parent's bounds say so. Until then it is asked for again, under the same
-// identifier: a split that was done already does nothing.
-void Controller::confirm_split(model::ShardRecord& child, std::vector<model::ShardRecord>& shards) {
-  model::ShardRecord* parent = parent_of(child, shards);
-  const ShardReport* report = parent == nullptr ? nullptr : report_of(parent->id);
-  if (report != nullptr && report->epoch > parent->bounds.epoch) {
-    announced_.erase(child.id);
-    take_apart(*parent, child);
-    return;
-  }
-  expecting_ = true;
+// Until the parent's bounds show the split, it is asked for again under the same identifier: a
+// split that was done already does nothing.
+void Controller::ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent) {
   const base::Instant now = parts_.executor.now();
   const base::Instant due = announced_.try_emplace(child.id, now + kAnnounced).first->second;
   if (now < due) {
     timer_->arm(due);
     return;
   }
-  if (report != nullptr && !changing_.contains(parent->id)) {
+  if (parent != nullptr && report_of(parent->id) != nullptr && !changing_.contains(parent->id)) {
     send({.kind = ShardStepKind::split,
           .shard = parent->id,
           .nodes = {},

@@ -80,7 +80,8 @@ class Controller {
   [[nodiscard]] DirectoryChange corrections(const ReadDirectory& now);
   void correct_holders(model::ShardRecord& shard, const ShardReport& report);
   [[nodiscard]] bool has_left(model::ShardId shard, model::NodeId node, const ShardReport& report);
-  void confirm_split(model::ShardRecord& child, std::vector<model::ShardRecord>& shards);
+  // `parent`: null when the split cannot be asked for in this round.
+  void ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent);
   [[nodiscard]] bool is_electing() const;
   [[nodiscard]] bool can_merge() const;
   void expect(model::Directory& directory, const Splits& splits, DirectoryChange& change);

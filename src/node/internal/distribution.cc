@@ -3,6 +3,7 @@
 #include "node/internal/admin.h"
 #include "node/internal/json_text.h"
 #include "node/internal/node_view.h"
+#include "node/internal/removal_guard.h"
 #include "node/internal/reported_bounds.h"
 
 #include <algorithm>
@@ -133,7 +134,8 @@ void Distribution::begin(Admin& admin) {
   });
   admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
     const model::Directory& directory = router_.map().directory();
-    const std::string need = need_of(member, controller_.picture_of(directory), silent);
+    const std::string need = removal_objection(member, directory, controller_.picture_of(directory),
+                                               silent, controller_.silence_of(member.id));
     return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, directory) : need;
   });
   recovery_.begin(admin);

@@ -16,6 +16,8 @@ using Json = nlohmann::ordered_json;
 
 // So long a merged shard answers what is sent to it again.
 constexpr base::Duration kAnswersFor = base::Duration::seconds(10);
+constexpr base::Duration kBackoffMin = base::Duration::milliseconds(500);
+constexpr base::Duration kBackoffMax = base::Duration::seconds(30);
 
 }  // namespace
 
@@ -29,6 +31,7 @@ void Merger::stop() {
 void Merger::forget() {
   merging_.clear();
   restless_.clear();
+  backoffs_.clear();
   merged_.clear();
 }
 
@@ -113,7 +116,9 @@ void Merger::mark(placement::Picture& picture) {
     shard.restless = now < until->second;
     shard.changing = shard.changing || is_merging(shard.id);
   }
-  std::erase_if(restless_, [&there](const auto& each) { return !there.contains(each.first); });
+  const auto is_gone = [&there](const auto& each) { return !there.contains(each.first); };
+  std::erase_if(restless_, is_gone);
+  std::erase_if(backoffs_, is_gone);
 }
 
 bool Merger::is_merging(model::ShardId shard) const {
@@ -123,7 +128,9 @@ bool Merger::is_merging(model::ShardId shard) const {
 
 void Merger::merge(model::ShardId left, model::ShardId right) {
   const auto heard = parts_.reports.heard().find(left);
-  if (heard == parts_.reports.heard().end() || merging_.contains(right)) {
+  const auto backoff = backoffs_.find(right);
+  if (heard == parts_.reports.heard().end() || merging_.contains(right) ||
+      (backoff != backoffs_.end() && parts_.executor.now() < backoff->second.until)) {
     return;
   }
   parts_.log.write(LogLevel::info, fmt::format("shard {}: to be merged into shard {}",
@@ -170,6 +177,9 @@ void Merger::end(model::ShardId left, model::ShardId right, const base::Status& 
                                                  left.value(), right.value()));
     return;
   }
+  Backoff& backoff = backoffs_[right];
+  backoff.pause = std::clamp(backoff.pause * 2, kBackoffMin, kBackoffMax);
+  backoff.until = parts_.executor.now() + backoff.pause;
   // An operator's order stays: the next plan has it again.
   parts_.log.write(LogLevel::info,
                    fmt::format("shard {}: not merged into shard {}: {}", right.value(),

@@ -66,6 +66,12 @@ class Merger {
   std::map<model::ShardId, model::ShardId> merging_;  // right to left
   // Until when a shard counts as too large or too busy to be merged.
   std::map<model::ShardId, base::Instant> restless_;
+  // Each failed attempt has frozen the right shard, so the next one waits twice as long.
+  struct Backoff {
+    base::Instant until;
+    base::Duration pause;
+  };
+  std::map<model::ShardId, Backoff> backoffs_;
   std::map<model::ShardId, base::Instant> merged_;  // since when that is known here
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

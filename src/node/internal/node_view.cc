@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <set>
 #include <utility>
 
 namespace ostraka::node {
@@ -23,11 +24,6 @@ struct Holdings {
   std::size_t leads = 0;
   double operations = 0;
 };
-
-bool votes_in(const placement::ShardPicture& shard, model::NodeId node) {
-  const auto copy = std::ranges::find(shard.replicas, node, &placement::ReplicaPicture::node);
-  return copy != shard.replicas.end() && copy->voter;
-}
 
 std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
                                               const placement::Picture& picture) {
@@ -111,39 +107,6 @@ Json view_of_nodes(const std::vector<model::Member>& members, const model::Direc
             {"leaders", std::lround(100 * overview.evenness.leaders)},
             {"load", std::lround(100 * overview.evenness.load)}}},
           {"shortcomings", std::move(lacks)}};
-}
-
-std::string need_of(const model::Member& member, const placement::Picture& picture,
-                    const std::set<model::NodeId>& silent) {
-  if (silent.contains(member.id)) {
-    return {};
-  }
-  std::set<model::NodeId> staying;
-  for (const placement::NodePicture& node : picture.nodes) {
-    if (node.id != member.id && !silent.contains(node.id)) {
-      staying.insert(node.id);
-    }
-  }
-  for (const placement::ShardPicture& shard : picture.shards) {
-    const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter);
-    const auto left = std::ranges::count_if(shard.replicas, [&staying](const auto& copy) {
-      return copy.voter && staying.contains(copy.node);
-    });
-    if (votes_in(shard, member.id) && model::is_appointed(shard.id)) {
-      // Its copy may be the only one that counts, also while there are others.
-      return fmt::format(
-          "'{0}' has a copy of shard {1}, whose copies are appointed: 'ostraka node "
-          "remove {0}' moves its copies away first",
-          member.name, shard.id.value());
-    }
-    if (votes_in(shard, member.id) && 2 * left <= voters) {
-      return fmt::format(
-          "without '{0}' shard {1} would have {2} of its {3} copies, which is no majority: "
-          "'ostraka node remove {0}' moves its copies away first",
-          member.name, shard.id.value(), left, voters);
-    }
-  }
-  return {};
 }
 
 }  // namespace ostraka::node

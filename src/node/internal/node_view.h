@@ -10,7 +10,6 @@
 
 #include <nlohmann/json_fwd.hpp>
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -21,10 +20,5 @@ namespace ostraka::node {
                                                    const model::Directory& directory,
                                                    const placement::Picture& picture,
                                                    const NodeReports& reports);
-
-// Why shards need the member, and what helps; empty when each has a majority without it, or when it
-// is silent itself: then nothing gets worse.
-[[nodiscard]] std::string need_of(const model::Member& member, const placement::Picture& picture,
-                                  const std::set<model::NodeId>& silent);
 
 }  // namespace ostraka::node

@@ -1,5 +1,7 @@
 #include "node/internal/reported_bounds.h"
 
+#include "node/internal/keyspace_definition.h"
+
 #include <cstddef>
 #include <string>
 
@@ -39,6 +41,22 @@ void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
   }
 }
 
+// Whether the records behind `left` name a shard that never existed. The controller of cluster
+// version 3 confirmed the wrong one of two expected splits, and the other one stayed expected
+// although it exists and reports.
+bool hides_a_split(const std::vector<model::ShardRecord>& shards, std::size_t left,
+                   const std::string& upper, const std::map<model::ShardId, HeardShard>& heard) {
+  if (left + 2 >= shards.size() || !is_behind(upper, shards[left].bounds.upper)) {
+    return false;
+  }
+  const model::ShardRecord& phantom = shards[left + 1];
+  const model::ShardRecord& real = shards[left + 2];
+  return !phantom.expected && !phantom.merged && !heard.contains(phantom.id) &&
+         phantom.bounds.epoch == shards[left].bounds.epoch && real.expected &&
+         real.bounds.keyspace == shards[left].bounds.keyspace && real.bounds.lower == upper &&
+         heard.contains(real.id);
+}
+
 }  // namespace
 
 void take_bounds(std::vector<model::ShardRecord>& shards,
@@ -47,10 +65,13 @@ void take_bounds(std::vector<model::ShardRecord>& shards,
     model::ShardBounds& bounds = shards[i].bounds;
     const auto at = heard.find(shards[i].id);
     if (shards[i].expected || shards[i].merged || at == heard.end() ||
-        !at->second.report.upper.has_value() || at->second.report.epoch <= bounds.epoch) {
+        !at->second.report.upper.has_value() || at->second.report.epoch < bounds.epoch) {
       continue;
     }
     const ShardReport& report = at->second.report;
+    if (report.epoch == bounds.epoch && !hides_a_split(shards, i, *report.upper, heard)) {
+      continue;
+    }
     if (is_behind(*report.upper, bounds.upper)) {
       take_neighbours(shards, i, *report.upper);
     } else if (*report.upper != bounds.upper) {
@@ -58,6 +79,21 @@ void take_bounds(std::vector<model::ShardRecord>& shards,
     }
     bounds.upper = *report.upper;
     bounds.epoch = report.epoch;
+  }
+}
+
+void take_splits(std::vector<model::ShardRecord>& shards,
+                 const std::map<model::ShardId, HeardShard>& heard) {
+  for (model::ShardRecord& child : shards) {
+    model::ShardRecord* parent = child.expected ? parent_of(child, shards) : nullptr;
+    const auto at = parent == nullptr ? heard.end() : heard.find(parent->id);
+    if (at == heard.end() || at->second.report.epoch <= parent->bounds.epoch) {
+      continue;
+    }
+    // Reports of cluster version 2 have no upper bound. It has no merges either.
+    if (at->second.report.upper.value_or(child.bounds.lower) == child.bounds.lower) {
+      take_apart(*parent, child);
+    }
   }
 }
 

@@ -1,8 +1,7 @@
 // What the leaders say of how far their shards reach, put into the records of the directory: it is
 // corrected by it, and clients are routed by it before it is.
 //
-// Only what the records can be told by bounds alone; a split that is expected is confirmed by the
-// controller. Threads: pure functions.
+// Threads: pure functions.
 #pragma once
 
 #include "model/directory.h"
@@ -16,6 +15,12 @@ namespace ostraka::node {
 // `shards`: of a directory, sorted. A shard that reaches further than its record says has merged
 // its neighbours.
 void take_bounds(std::vector<model::ShardRecord>& shards,
+                 const std::map<model::ShardId, HeardShard>& heard);
+
+// After take_bounds(). An expected shard exists when its parent reports that it ends where the
+// expected one begins. A higher epoch alone does not show that: after a merge one parent can have
+// two expected children.
+void take_splits(std::vector<model::ShardRecord>& shards,
                  const std::map<model::ShardId, HeardShard>& heard);
 
 // The shard that an expected one is to be split off from, or was; null: nobody.

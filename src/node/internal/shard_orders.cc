@@ -19,7 +19,7 @@ using placement::ReplicaPicture;
 using placement::ShardPicture;
 
 constexpr base::Duration kRest = base::Duration::seconds(3600);
-// An order to merge is forgotten after this: the copies cannot be brought together.
+// An order to merge fails after this: the replicas cannot be brought together.
 constexpr base::Duration kMergeLimit = base::Duration::seconds(600);
 // A target that is silent for longer ends the order.
 constexpr base::Duration kOrderPatience = base::Duration::seconds(30);
@@ -209,7 +209,33 @@ std::string ShardOrders::text_of(const model::Directory& directory, model::Shard
     return fmt::format("moved from {} to {}", name_of(move->from), name_of(move->to));
   }
   const auto* merge = find_order(directory, {.shard = shard, .kind = model::OrderKind::merge});
-  return merge == nullptr ? "" : "to be merged with the shard before it";
+  return merge == nullptr || merge->state != model::OrderState::open
+             ? ""
+             : "to be merged with the shard before it";
+}
+
+std::string ShardOrders::failure_of(const model::Directory& directory, model::ShardId shard) {
+  const model::OrderRecord* latest = nullptr;
+  for (const model::OrderKind kind : {model::OrderKind::move, model::OrderKind::merge}) {
+    const auto* order = find_order(directory, {.shard = shard, .kind = kind});
+    if (order != nullptr && order->state == model::OrderState::failed &&
+        (latest == nullptr || latest->since < order->since)) {
+      latest = order;
+    }
+  }
+  if (latest == nullptr) {
+    return {};
+  }
+  return (latest->id.kind == model::OrderKind::move ? "move failed: " : "merge failed: ") +
+         latest->reason;
+}
+
+model::OrderRecord ShardOrders::ended(model::OrderRecord order, model::OrderState state,
+                                      std::string reason) const {
+  order.state = state;
+  order.reason = std::move(reason);
+  order.since = store_.find(model::kHomeShard)->log_time_now();
+  return order;
 }
 
 model::OrderRecord ShardOrders::order_of(model::OrderId id, model::NodeId to) const {
@@ -331,7 +357,8 @@ base::Result<ShardStep> ShardOrders::transfer(const std::string& body,
   if (!replica->fit) {
     return base::fail(
         base::ErrorCode::busy,
-        fmt::format("'{}' is not fit to lead: its disk is too slow, or damaged", name_of(to)));
+        fmt::format("'{}' is not fit to lead: its disk is too slow, or damaged, or full",
+                    name_of(to)));
   }
   const std::vector<model::Member>& members = store_.members();
   const auto member = std::ranges::find(members, to, &model::Member::id);
@@ -344,15 +371,8 @@ base::Result<ShardStep> ShardOrders::transfer(const std::string& body,
 model::OrderRecord ShardOrders::judge(const model::OrderRecord& order, ShardPicture& shard,
                                       const Picture& picture) {
   const base::Instant now = executor_.now();
-  const auto end = [&order, this](model::OrderState state, std::string reason) {
-    model::OrderRecord over = order;
-    over.state = state;
-    over.reason = std::move(reason);
-    over.since = store_.find(model::kHomeShard)->log_time_now();
-    return over;
-  };
-  const auto fail = [&end](std::string reason) {
-    return end(model::OrderState::failed, std::move(reason));
+  const auto fail = [&order, this](std::string reason) {
+    return ended(order, model::OrderState::failed, std::move(reason));
   };
   Watch& watch = watched_.try_emplace(order.id.shard, Watch{.answered = now}).first->second;
   const NodePicture* target = find_node(picture, order.to);
@@ -362,7 +382,7 @@ model::OrderRecord ShardOrders::judge(const model::OrderRecord& order, ShardPict
   }
   if (votes(shard, order.to)) {
     if (find_replica(shard, order.from) == nullptr) {
-      return end(model::OrderState::done, {});
+      return ended(order, model::OrderState::done, {});
     }
     if (!watch.both_since.has_value()) {
       watch.both_since = now;  // in the middle of the change both are there
@@ -423,7 +443,8 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
   for (const model::OrderRecord& order : directory.orders) {
     const auto at = shards.find(order.id.shard);
     ShardPicture* shard = at == shards.end() ? nullptr : at->second;
-    const bool merges = order.id.kind == model::OrderKind::merge;
+    const bool merges =
+        order.id.kind == model::OrderKind::merge && order.state == model::OrderState::open;
     if (shard == nullptr) {
       change.remove(order.id);  // it was merged, or its keyspace dropped
       continue;
@@ -440,15 +461,21 @@ void ShardOrders::follow(const model::Directory& directory, Picture& picture,
       shard->copies_rest = true;
       shard->leader_rests = true;
       shard->pinned_leader = order.to;
-    } else if (age_of(order) > (merges ? kMergeLimit : kRest) || (merges && meets_a_pin(shard))) {
-      change.remove(order.id);
+    } else if (merges && meets_a_pin(shard)) {
+      change.put(ended(order, model::OrderState::failed, "one of the two shards was pinned"));
+    } else if (merges && age_of(order) > kMergeLimit) {
+      change.put(ended(order, model::OrderState::failed,
+                       "the replicas of both shards were not on the same healthy nodes within "
+                       "ten minutes"));
     } else if (merges) {
       shard->joins = true;
       any_ = true;
+    } else if (age_of(order) > kRest) {
+      change.remove(order.id);
     } else if (order.id.kind == model::OrderKind::lead) {
       shard->leader_rests = shard->leader == order.to;
-    } else {
-      shard->copies_rest = order.state == model::OrderState::done;
+    } else if (order.id.kind == model::OrderKind::move && order.state == model::OrderState::done) {
+      shard->copies_rest = true;
     }
   }
 }

@@ -63,6 +63,9 @@ class ShardOrders {
   [[nodiscard]] bool any() const { return any_; }
   // What is ordered for a shard and not done, for people; empty: nothing.
   [[nodiscard]] std::string text_of(const model::Directory& directory, model::ShardId shard) const;
+  // Why the shard's latest move or merge failed within the last hour; empty: none did.
+  [[nodiscard]] static std::string failure_of(const model::Directory& directory,
+                                              model::ShardId shard);
   // Another node leads the home shard.
   void forget();
 
@@ -79,6 +82,8 @@ class ShardOrders {
   // True when it has put a pin into the change.
   [[nodiscard]] bool follow_move(const model::OrderRecord& order, const model::Directory& directory,
                                  const model::OrderRecord& now, DirectoryChange& change);
+  [[nodiscard]] model::OrderRecord ended(model::OrderRecord order, model::OrderState state,
+                                         std::string reason) const;
   [[nodiscard]] base::Duration age_of(const model::OrderRecord& order) const;
   [[nodiscard]] std::string text_of(const model::OrderRecord& order,
                                     const placement::ShardPicture& shard) const;

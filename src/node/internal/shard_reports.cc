@@ -49,7 +49,8 @@ ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
                              .votes = !learns,
                              .is_current = is_known && is_current(*peer, status),
                              .answers = is_known && peer->recently_active,
-                             .unfit = is_known && peer->unfit});
+                             // A full node would hand leadership back at once, and stall the shard.
+                             .unfit = is_known && (peer->unfit || peer->disk_full)});
   }
   // A change that is not committed may be undone: who leaves by it may vote yet, and keeps its
   // copy.

@@ -66,6 +66,9 @@ void KeyspaceRequests::list_shards(const std::string& /*body*/, ReadDirectory no
                     {"hot_key", is_hot ? Json(printable(leader->hot_keys.at(shard.id))) : Json()},
                     {"pinned", ShardOrders::is_pinned(now.directory, shard.id)},
                     {"doing", doing(shard.id, now.directory)}});
+    if (std::string failure = ShardOrders::failure_of(now.directory, shard.id); !failure.empty()) {
+      list.back()["failure"] = std::move(failure);
+    }
     add_appointment(shard, [this](model::NodeId node) { return name_of(node); }, list.back());
   }
   on_reply(to_text(Json{{"shards", std::move(list)}}));
