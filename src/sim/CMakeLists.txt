@@ -36,6 +36,7 @@ set(scenario_names
     e8_wiped_voter
     e9_bulk
     e9_slow_links
+    election_long_links
     elements
     elements_shards
     elements_snapshot
@@ -47,6 +48,8 @@ set(scenario_names
     merge_crashes
     merge_slow_links
     move_power_others
+    operator_move_merge
+    operator_split_merge
     power_all
     queues
     queues_alive
@@ -129,6 +132,7 @@ set(scenario_names
     shards_moving
     states_compared
     storm
+    swarm
     transfer_restarted
     walks_split
     zab_dropped
@@ -211,6 +215,12 @@ ostraka_module(
     internal/shard_faults.cc
     internal/spread_workload.cc
     internal/topologies.cc
+    internal/node_settings.cc
+    internal/select_workload.cc
+    internal/swarm/convergence.cc
+    internal/swarm/draw.cc
+    internal/swarm/member_operator.cc
+    internal/swarm/random_operator.cc
     internal/twin_workload.cc
     internal/walk_workload.cc
     machine.cc
@@ -282,13 +292,19 @@ ostraka_module(
     internal/shard_faults.h
     internal/spread_workload.h
     internal/topologies.h
+    internal/node_settings.h
+    internal/select_workload.h
+    internal/swarm/convergence.h
+    internal/swarm/draw.h
+    internal/swarm/member_operator.h
+    internal/swarm/random_operator.h
     internal/twin_workload.h
     internal/walk_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/appointed
        leaderless
-  EXTERNAL fmt::fmt
+  EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     message_control_test.cc
     recording_test.cc

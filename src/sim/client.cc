@@ -108,8 +108,9 @@ void Client::connect() {
     return;
   }
   connecting_ = true;
-  const std::vector<std::string>& names = world_.names();
-  const std::string target = preferred_.empty() ? names[prng_.below(names.size())] : preferred_;
+  const std::vector<std::string> names = world_.present();
+  const bool takes_any = preferred_.empty() || world_.is_absent(preferred_);
+  const std::string target = takes_any ? names[prng_.below(names.size())] : preferred_;
   const std::uint64_t attempt = ++attempt_;
   network_.connect(target + ":6379", executor_.now() + Duration::milliseconds(300),
                    [this, attempt](base::Result<std::unique_ptr<port::Stream>> result) {

@@ -56,6 +56,13 @@ struct Machine::Process final : node::NodeListener {
 
   void on_ready(const node::Addresses&) override { ready = true; }
   void on_fatal(const base::Error& reason) override { on_fatal_call(name, reason); }
+  // No fault of the simulator changes a replica's state silently, so this is a bug.
+  void on_consistency_check(model::ShardId /*shard*/, node::CheckOutcome outcome,
+                            const std::string& text) override {
+    if (outcome == node::CheckOutcome::mismatch) {
+      on_fatal_call(name, {base::ErrorCode::corruption, "I-R5: " + text});
+    }
+  }
   void on_state_hash(model::ShardId shard, model::LogIndex index, std::uint64_t hash) override {
     on_state_hash_call(name, shard, index, hash);
   }

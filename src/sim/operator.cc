@@ -67,7 +67,8 @@ void Operator::ask(const std::string& node, const std::string& path, const std::
   auto call = std::make_shared<Call>();
   calls_.push_back(call);
   call->on_answer = std::move(on_answer);
-  call->request = "POST /admin/" + path + " HTTP/1.1\r\nHost: " + node +
+  call->request = (body.empty() ? "GET /admin/" : "POST /admin/") + path +
+                  " HTTP/1.1\r\nHost: " + node +
                   "\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
   call->limit = executor_.make_timer([call = call.get()] { call->end({}); });
   call->limit->arm(executor_.now() + kAnswer);
@@ -88,7 +89,7 @@ void Operator::insist(const std::string& path, const std::string& body, OnAnswer
 }
 
 void Operator::attempt(const std::shared_ptr<Wish>& wish) {
-  const std::vector<std::string>& names = world_.names();
+  const std::vector<std::string> names = world_.present();
   ask(names[prng_.below(names.size())], wish->path, wish->body, [this, wish](const Answer& answer) {
     if (answer.status != 0 && answer.status < kNotNow) {
       wish->on_answer(answer);

@@ -27,7 +27,7 @@ class Operator {
   Operator(const Operator&) = delete;
   Operator& operator=(const Operator&) = delete;
 
-  // POST /admin/`path`. The answer may never come, when the node dies.
+  // POST /admin/`path`, or GET without a body. The answer may never come, when the node dies.
   void ask(const std::string& node, const std::string& path, const std::string& body,
            OnAnswer on_answer);
   // Asks one node after the other until one has done it, or refuses for good.

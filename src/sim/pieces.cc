@@ -51,7 +51,7 @@ std::optional<std::string> Pieces::look(const Observer::Piece& moved,
   if (model::is_appointed(moved.shard)) {
     mark_appointed(moved, clocks);
   }
-  if (copy->serves) {
+  if (copy->serves && are_voters_fixed_) {
     const protocol::Protocol& protocol = *world_.observer().protocol(moved.node, moved.shard);
     const std::size_t voters = protocol.configuration().voters.size();
     if (voters != copies_of(copy->bounds->keyspace, voters)) {

@@ -61,6 +61,12 @@ class Pieces {
 
   // How many copies its shards are to have.
   void expect(std::uint32_t database, std::uint32_t copies) { copies_[database] = copies; }
+  // An operator changes replication factors and members: the number of voters is no invariant, and
+  // expect() has to be told again when the changes are over.
+  void allow_voter_changes() {
+    are_voters_fixed_ = false;
+    copies_.clear();
+  }
   [[nodiscard]] bool any() const { return !copies_.empty(); }
   [[nodiscard]] const ShardWatch& watch() const { return watch_; }
 
@@ -78,6 +84,7 @@ class Pieces {
 
   World& world_;
   ShardWatch watch_;
+  bool are_voters_fixed_ = true;
   std::map<std::uint32_t, std::uint32_t> copies_;  // by database
   std::map<std::uint32_t, std::optional<model::KeyspaceId>> keyspaces_;
 };

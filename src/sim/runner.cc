@@ -4,6 +4,9 @@
 #include "sim/faults.h"
 #include "sim/internal/database_moves.h"
 #include "sim/internal/fault_pairs.h"
+#include "sim/internal/swarm/convergence.h"
+#include "sim/internal/swarm/draw.h"
+#include "sim/internal/swarm/random_operator.h"
 #include "sim/internal/topologies.h"
 #include "sim/planted_bugs.h"
 #include "sim/schedule.h"
@@ -24,6 +27,7 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   options.engine = &engine_of(scenario, run);
   options.nodes = scenario.nodes;
   options.spares = scenario.spares;
+  options.joiners = scenario.joiners;
   options.max_message_bytes = scenario.max_message_bytes;
   options.max_epoch_entries = scenario.max_epoch_entries;
   options.seed = run.seed;
@@ -41,6 +45,7 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
   options.raises_version =
       scenario.steps.empty() || options.first_release > 0 || !scenario.keyspaces.empty();
   options.fences_clocks = take_number(more, "fence", 1) != 0;
+  options.verify_every = Duration::milliseconds(take_number(more, "verify_every_ms", 0));
   options.dead_after = Duration::milliseconds(take_number(more, "dead_after_ms", 0));
   // The entries that ask for it would move exact schedules, and the seeds that catch a bug.
   const bool is_free =
@@ -57,6 +62,7 @@ WorldOptions world_options(const Scenario& scenario, const RunOptions& run) {
       static_cast<std::uint64_t>(take_number(network, "bytes_per_ms", 0));
   options.network.window_bytes = static_cast<std::size_t>(take_number(network, "window_kb", 256))
                                  << 10U;
+  options.link_latency_max = Duration::milliseconds(take_number(network, "link_latency_ms", 0));
   options.network.delay_max = Duration::microseconds(take_number(network, "delay_max_us", 300));
   return options;
 }
@@ -99,6 +105,9 @@ class Run {
       workloads_.push_back(std::move(workload));
     }
     schedule_faults();
+    if (!scenario_.admin_commands.kinds.empty()) {
+      OSTRAKA_TRY(operator_.emplace(world_).start(scenario_.admin_commands));
+    }
     for (const auto& workload : workloads_) {
       workload->start();
     }
@@ -148,6 +157,10 @@ class Run {
 
   void quiet_end() {
     world_.end_faults();
+    if (operator_.has_value()) {
+      operator_->stop();
+      internal::await_convergence(world_, operator_->members());
+    }
     // Clients go on for a while: writes must finish again, then everything comes to rest.
     world_.run_for(Duration::seconds(5));
     const std::uint64_t before = writes_ok();
@@ -178,6 +191,9 @@ class Run {
     }
     world_.check_quiet_end();
     judge();
+    if (operator_.has_value()) {
+      internal::probe_all_keys(world_);
+    }
   }
 
   // Copies are moved and made good a few at a time.
@@ -235,7 +251,8 @@ class Run {
   // What the nodes' routers counted in the lives that they have now.
   void mark_counters(RunResult& result) {
     for (const std::string& name : world_.names()) {
-      if (node::Node* node = world_.machine(name).node(); node != nullptr) {
+      if (node::Node* node = world_.machine(name).node();
+          node != nullptr && node->router() != nullptr) {
         const router::RouterCounters counters = node->router()->status().counters;
         for (const auto& [mark, count] :
              {std::pair("resent", counters.resends),
@@ -291,6 +308,7 @@ class Run {
   World world_;
   std::vector<std::unique_ptr<Workload>> workloads_;
   Schedule schedule_;
+  std::optional<internal::RandomOperator> operator_;
   std::optional<base::Error> bad_action_;
 };
 
@@ -307,6 +325,14 @@ const protocol::EngineProbe& engine_of(const Scenario& scenario, const RunOption
 }
 
 base::Result<RunResult> run_scenario(const Scenario& scenario, const RunOptions& options) {
+  if (scenario.is_swarm) {
+    const std::string text = internal::draw_swarm(
+        options.seed, options.engine != nullptr ? options.engine : engine_with(options.bug));
+    OSTRAKA_ASSIGN(const Scenario drawn, parse_scenario(scenario.name, text));
+    OSTRAKA_ASSIGN(RunResult result, run_scenario(drawn, options));
+    result.drawn = text;
+    return result;
+  }
   const protocol::EngineProbe& engine = engine_of(scenario, options);
   const std::string name(engine.name);
   if (const std::string why_not = why_not_under(scenario, engine); !why_not.empty()) {

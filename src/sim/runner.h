@@ -36,6 +36,7 @@ struct RunResult {
   std::uint64_t elections = 0;
   double simulated_seconds = 0;
   std::map<std::string, std::uint64_t> marks;
+  std::string drawn;                       // the scenario that a swarm seed stands for
   std::string log;                         // what the nodes logged, when the run failed
   std::optional<lab::Record> record = {};  // without its command
 };

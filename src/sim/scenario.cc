@@ -73,7 +73,7 @@ void note_need(const Words& fault, protocol::Capabilities& needs) {
 
 protocol::Capabilities needs_of(const Scenario& scenario) {
   protocol::Capabilities needs;
-  needs.membership = scenario.spares > 0;
+  needs.membership = scenario.spares + scenario.joiners > 0;
   for (const Step& step : scenario.steps) {
     needs.lease = needs.lease || std::ranges::any_of(step.any_of, [](const Condition& condition) {
                     return condition.kind == Condition::Kind::lease && !condition.negated;
@@ -114,7 +114,7 @@ class Parser {
         return not_understood("there is no such node");
       }
     }
-    if (scenario_.workloads.empty()) {
+    if (scenario_.workloads.empty() && !scenario_.is_swarm) {
       return base::fail(base::ErrorCode::invalid_argument,
                         "scenario " + scenario_.name + " has no workload");
     }
@@ -195,7 +195,7 @@ class Parser {
       }
       return words.size() > 1;
     }
-    if (key == "nodes" || key == "spares" || key == "max_message_bytes" ||
+    if (key == "nodes" || key == "spares" || key == "joiners" || key == "max_message_bytes" ||
         key == "max_epoch_entries" || key == "run" || key == "quiet" || key == "elections_max" ||
         key == "resent_bytes_max") {
       return take_number(words);
@@ -218,7 +218,11 @@ class Parser {
     if (key == "at") {
       return take_action(words);
     }
-    if (key == "random") {
+    if (key == "swarm") {
+      scenario_.is_swarm = true;
+      return words.size() == 1;
+    }
+    if (key == "random" || key == "operator") {
       return take_random(words);
     }
     if (key == "pairs") {
@@ -258,9 +262,10 @@ class Parser {
       scenario_.max_epoch_entries = static_cast<std::uint64_t>(*value);
       return *value >= 1;
     }
-    if (words[0] == "spares") {
-      scenario_.spares = static_cast<std::uint32_t>(*value);
-      return *value + scenario_.nodes <= 9;
+    if (words[0] == "spares" || words[0] == "joiners") {
+      (words[0] == "spares" ? scenario_.spares : scenario_.joiners) =
+          static_cast<std::uint32_t>(*value);
+      return *value <= 9 && scenario_.nodes + scenario_.spares + scenario_.joiners <= 9;
     }
     (words[0] == "run" ? scenario_.run : scenario_.quiet) = Duration::milliseconds(*value);
     return true;
@@ -317,7 +322,7 @@ class Parser {
     return true;
   }
 
-  // random FROM UNTIL every MEAN KIND,KIND,…
+  // random|operator FROM UNTIL every MEAN KIND,KIND,…
   bool take_random(const Words& words) {
     if (words.size() != 6 || words[3] != "every") {
       return false;
@@ -328,8 +333,9 @@ class Parser {
     if (!from || !until || !every || *every == 0) {
       return false;
     }
-    scenario_.random.push_back({Duration::milliseconds(*from), Duration::milliseconds(*until),
-                                Duration::milliseconds(*every), split(words[5], ',')});
+    (words[0] == "random" ? scenario_.random.emplace_back() : scenario_.admin_commands) = {
+        Duration::milliseconds(*from), Duration::milliseconds(*until),
+        Duration::milliseconds(*every), split(words[5], ',')};
     return true;
   }
 

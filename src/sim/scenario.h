@@ -15,6 +15,9 @@
 //   repeat K 1 4 … end               the lines between, for each number; $K stands for it
 //   each A,B n1,n2 n1,n3 … end       the same, for each of these values of $A and $B
 //   spares 1                         nodes behind the voters, which join as learners
+//   joiners 2                        nodes behind the spares, which the operator may start
+//   operator 1000 20000 every 500 split,join     admin commands, drawn as `random` draws faults
+//   swarm                            the seed draws all other lines (internal/swarm/draw.h)
 //   max_message_bytes 1              of the protocol: payload bytes in one message
 //   max_epoch_entries 40             of the protocol: entries of one epoch (ZAB)
 //   random 1000 20000 every 700 crash,power,pause,cut     drawn by the seed, from..until, mean
@@ -113,6 +116,9 @@ struct Scenario {
   std::vector<FaultAction> actions;
   std::vector<Step> steps;
   std::uint32_t spares = 0;
+  std::uint32_t joiners = 0;
+  bool is_swarm = false;
+  RandomFaults admin_commands;
   std::uint32_t max_message_bytes = 0;
   std::uint64_t max_epoch_entries = 0;
   std::vector<RandomFaults> random;

@@ -17,6 +17,7 @@
 #include "sim/internal/recorded_workload.h"
 #include "sim/internal/rival_workload.h"
 #include "sim/internal/scripted_workload.h"
+#include "sim/internal/select_workload.h"
 #include "sim/internal/session_workload.h"
 #include "sim/internal/twin_workload.h"
 #include "sim/internal/walk_workload.h"
@@ -208,6 +209,9 @@ std::unique_ptr<Workload> make_of_past(World& world, const std::string& name, Pa
 
 std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& name,
                                                Parameters& rest) {
+  if (name == "selects") {
+    return std::make_unique<internal::SelectWorkload>(world, take_count(rest, "database", 17));
+  }
   if (name == "bank") {
     return std::make_unique<internal::BankWorkload>(
         world, with_levels(spread_options(rest, 20, take_databases(rest)), rest));

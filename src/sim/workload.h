@@ -51,8 +51,8 @@ class Workload {
 };
 
 // Names: registers, counters, pipelines, lists, sets, queues, groups, script, expiry, bulk, flood,
-// walks, sessions, bank, appends, twins, rivals, pasts, moments, chain, carts, races. Errors:
-// invalid_argument for an unknown name or parameter.
+// walks, sessions, bank, appends, twins, rivals, pasts, moments, chain, carts, races, selects.
+// Errors: invalid_argument for an unknown name or parameter.
 [[nodiscard]] base::Result<std::unique_ptr<Workload>> make_workload(World& world,
                                                                     const std::string& name,
                                                                     const Parameters& parameters);

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "sim/engines.h"
+#include "sim/internal/node_settings.h"
 #include "sim/operator.h"
 
 #include <algorithm>
@@ -17,17 +18,6 @@ model::NodeId id_of_name(const std::vector<std::string>& names, const std::strin
   const auto found = std::ranges::find(names, name);
   OSTRAKA_ASSERT(found != names.end(), "a node of the world");
   return model::NodeId{static_cast<std::uint32_t>(found - names.begin() + 1)};
-}
-
-protocol::Settings protocol_settings(const WorldOptions& options) {
-  protocol::Settings settings;
-  if (options.max_message_bytes != 0) {
-    settings.max_message_bytes = options.max_message_bytes;
-  }
-  if (options.max_epoch_entries != 0) {
-    settings.max_epoch_entries = options.max_epoch_entries;
-  }
-  return settings;
 }
 
 // The body of a request to make it.
@@ -59,16 +49,23 @@ World::World(WorldOptions options)
       prng_(options.seed),
       fabric_(scheduler_, prng_.next(), options.network),
       engine_(options.engine == nullptr ? default_engine() : *options.engine),
-      observer_(engine_, protocol_settings(options)) {
+      observer_(engine_, internal::protocol_settings(options)) {
   if (options_.bug == base::PlantedBug::sim_seed_by_address) {
     prng_ = base::Prng(reinterpret_cast<std::uintptr_t>(this));
   }
-  for (std::uint32_t i = 1; i <= options_.nodes + options_.spares; ++i) {
+  for (std::uint32_t i = 1; i <= options_.nodes + options_.spares + options_.joiners; ++i) {
     names_.push_back("n" + std::to_string(i));
   }
   for (const std::string& name : names_) {
     machines_[name] = std::make_unique<Machine>(scheduler_, fabric_, name, prng_.next());
     by_id_.push_back(machines_[name].get());
+  }
+  absent_.insert(names_.end() - options_.joiners, names_.end());
+  for (std::size_t a = 0; options_.link_latency_max > Duration{} && a < names_.size(); ++a) {
+    for (std::size_t b = 0; b < a; ++b) {
+      const std::int64_t ns = prng_.between(0, options_.link_latency_max.as_nanoseconds());
+      fabric_.set_latency(names_[a], names_[b], Duration::nanoseconds(ns));
+    }
   }
   first_release_.insert(names_.begin(), names_.begin() + options_.first_release);
   if (!options_.plant_later) {
@@ -91,7 +88,7 @@ Operator& World::operator_desk() {
 
 void World::start_in_order() {
   constexpr Duration kLimit = Duration::seconds(20);
-  for (std::size_t i = 0; i < names_.size(); ++i) {
+  for (std::size_t i = 0; i < options_.nodes + options_.spares; ++i) {
     start(names_[i]);
     const bool enters = i >= options_.nodes;
     const base::Instant limit = now() + kLimit;
@@ -207,63 +204,22 @@ Machine& World::machine(const std::string& name) {
 }
 
 node::Options World::node_options(const std::string& name) {
-  node::Options options;
+  node::Options options = internal::node_settings(options_);
   const bool spare = id_of_name(names_, name).value() > options_.nodes;
   for (std::uint32_t i = 0; i < options_.nodes && !spare; ++i) {
     options.cluster.push_back({names_[i], names_[i] + ":7379"});
   }
   if (spare) {
-    options.join = names_.front() + ":7379";
+    const auto chosen = joins_through_.find(name);
+    options.join = (chosen == joins_through_.end() ? names_.front() : chosen->second) + ":7379";
   }
-  options.store.protocol = protocol_settings(options_);
   options.advertise = name + ":7379";
   options.engine = engine_.name;
   options.store.protocol_factory = observer_.factory();
   options.store.protocol.trace = recording_ != nullptr;
   options.state.local_clock = [this, name] { return machine(name).clock().wall(scheduler_.now()); };
-  options.raise_version_after = options_.raises_version ? std::optional(Duration{}) : std::nullopt;
   if (first_release_.contains(name)) {
     options.version_known = model::kClusterVersionFirst;
-  }
-  if (options_.session_expiry > Duration{}) {
-    options.store.sessions.expiry_ms = options_.session_expiry.as_milliseconds();
-  }
-  if (!options_.fences_clocks) {
-    options.store.clock_offset_max = {};
-  }
-  if (options_.dead_after > Duration{}) {
-    options.dead_after = options_.dead_after;
-  }
-  if (options_.resend_after > Duration{}) {
-    options.router.resend_after = options_.resend_after;
-  }
-  if (options_.bug == base::PlantedBug::replica_log_time_follows_step) {
-    options.store.replica.log_time_step_max = Duration::seconds(1'000'000);
-  }
-  options.wal.segment_bytes = 256U << 10;
-  options.wal.initial_segment_bytes = 64U << 10;
-  options.store.checkpoint_log_bytes = 256U << 10;
-  options.store.checkpoint_age = Duration::seconds(5);
-  options.store.log_keep_entries = 64;
-  options.store.log_history_bytes = 0;  // who is away needs snapshots
-  options.store.log_keep_bytes = 128U << 10;
-  options.store.snapshot_chunk_bytes = 16U << 10;
-  options.leaderless.checkpoint_age = Duration::seconds(5);
-  options.leaderless.grace = Duration::seconds(11);
-  options.leaderless.actor_age = Duration::seconds(30);
-  if (options_.small_knobs) {
-    options.leaderless.cache_bytes = 2U << 10;
-    options.leaderless.checkpoint_bytes = 8U << 10;
-    options.wal.segment_bytes = 16U << 10;
-    options.wal.initial_segment_bytes = 16U << 10;
-    options.wal.max_batch_bytes = 4U << 10;
-    options.store.checkpoint_log_bytes = 8U << 10;
-    options.store.checkpoint_age = Duration::milliseconds(500);
-    options.store.log_keep_entries = 8;
-    options.store.log_keep_bytes = 4U << 10;
-    options.store.snapshot_chunk_bytes = 4U << 10;
-    options.state.write_behind_bytes = 512;
-    options.state.cache_bytes = 4U << 10;
   }
   return options;
 }
@@ -297,7 +253,7 @@ base::Status World::try_start(const std::string& name) {
 }
 
 void World::start(const std::string& name) {
-  if (machine(name).is_running()) {
+  if (machine(name).is_running() || is_absent(name)) {
     return;
   }
   const base::Status started = try_start(name);
@@ -374,6 +330,23 @@ void World::choose_program(const std::string& name, bool first_release) {
 void World::retire(const std::string& name) {
   crash(name, CrashKind::process);
   refusals_[name] = "retired";
+}
+
+std::vector<std::string> World::present() const {
+  std::vector<std::string> names = names_;
+  std::erase_if(names, [this](const std::string& name) { return is_absent(name); });
+  return names;
+}
+
+void World::bring_in(const std::string& name, const std::string& member) {
+  absent_.erase(name);
+  joins_through_[name] = member;
+  start(name);
+}
+
+void World::take_out(const std::string& name) {
+  crash(name, CrashKind::power);
+  absent_.insert(name);
 }
 
 void World::pause(const std::string& name, Duration span) {
@@ -474,7 +447,7 @@ void World::on_fatal(const std::string& who, const base::Error& reason) {
       return;
     }
     refusals_[who] = reason.to_string();
-    if (!may_refuse_.contains(who)) {
+    if (!may_refuse_.contains(who) || reason.context.starts_with("I-R5")) {
       fail(who + " ended itself: " + reason.to_string());
     }
   });

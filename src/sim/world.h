@@ -41,12 +41,15 @@ struct WorldOptions {
   const protocol::EngineProbe* engine = nullptr;  // null = Raft
   std::uint32_t nodes = 3;
   std::uint32_t spares = 0;             // nodes behind those, which join as learners
+  std::uint32_t joiners = 0;            // nodes behind the spares, absent until bring_in()
   std::uint32_t max_message_bytes = 0;  // of the protocol; 0 = the product's
   std::uint64_t max_epoch_entries = 0;  // the same
   std::uint64_t seed = 1;
   base::PlantedBug bug = base::PlantedBug::none;
   bool plant_later = false;  // the bug waits for plant()
   sim_ports::SimNetworkOptions network;
+  // Each pair of nodes gets a one-way latency of up to this, for the whole run.
+  base::Duration link_latency_max;
   // Shrunk knobs: tiny segments, frequent checkpoints, short logs.
   bool small_knobs = false;
   // A session that was idle for so long ends; zero = as shipped.
@@ -66,6 +69,8 @@ struct WorldOptions {
   base::Duration dead_after;
   // After so many entries a shard's leader asks for a hash of everybody's state; 0 = never.
   std::uint64_t compare_every = 0;
+  // The nodes' own consistency checks run so often, and a mismatch fails the run; zero = never.
+  base::Duration verify_every;
 };
 
 class World {
@@ -107,6 +112,14 @@ class World {
   void wipe(const std::string& name);
   // Its process ends and is never started again, as a removed member's should.
   void retire(const std::string& name);
+  // An absent machine is not part of the cluster: it has not joined yet, or it is gone for good.
+  // Nothing starts it, and clients that prefer it go elsewhere.
+  [[nodiscard]] bool is_absent(const std::string& name) const { return absent_.contains(name); }
+  [[nodiscard]] std::vector<std::string> present() const;
+  // Starts an absent machine, which joins through `member`.
+  void bring_in(const std::string& name, const std::string& member);
+  // Cuts its power, and makes it absent.
+  void take_out(const std::string& name);
   void pause(const std::string& name, base::Duration span);
   // Cuts or heals every link between the two sets.
   void cut(const std::vector<std::string>& a, const std::vector<std::string>& b);
@@ -177,8 +190,10 @@ class World {
   std::map<std::string, std::unique_ptr<Machine>> machines_;
   std::vector<Machine*> by_id_;  // in the order of names_
   std::set<std::string> may_refuse_;
-  std::set<std::string> first_release_;  // whose program it is
-  std::set<std::string> doomed_;         // lose power at an event of their disk
+  std::set<std::string> absent_;
+  std::map<std::string, std::string> joins_through_;  // of those that were brought in
+  std::set<std::string> first_release_;               // whose program it is
+  std::set<std::string> doomed_;                      // lose power at an event of their disk
   struct Countdown {
     std::string machine;
     std::uint64_t events = 0;

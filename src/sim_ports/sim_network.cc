@@ -209,6 +209,11 @@ void SimFabric::slow(const std::string& from, const std::string& to, base::Durat
   slow_[Link(from, to)] = extra;
 }
 
+void SimFabric::set_latency(const std::string& a, const std::string& b, base::Duration one_way) {
+  latencies_[Link(a, b)] = one_way;
+  latencies_[Link(b, a)] = one_way;
+}
+
 void SimFabric::reject(const std::string& from, const std::string& to) {
   rejects_.emplace(from, to);
   reset_connections(from, to);
@@ -238,8 +243,12 @@ base::Duration SimFabric::draw_delay(const std::string& from, const std::string&
     delay =
         delay + base::Duration::nanoseconds(prng_.between(0, options_.late_max.as_nanoseconds()));
   }
-  const auto found = slow_.find(Link(from, to));
-  return found == slow_.end() ? delay : delay + found->second;
+  for (const auto* extras : {&slow_, &latencies_}) {
+    if (const auto extra = extras->find(Link(from, to)); extra != extras->end()) {
+      delay = delay + extra->second;
+    }
+  }
+  return delay;
 }
 
 // Takes what side `side` wrote and puts it on the wire, as far as the window and the partition

@@ -64,6 +64,8 @@ class SimFabric {
   void reject(const std::string& from, const std::string& to);
   // Extra delay of everything from a to b (a slow link); zero or heal_all() removes it.
   void slow(const std::string& from, const std::string& to, base::Duration extra);
+  // The distance between two hosts: a delay in both directions that no healing removes.
+  void set_latency(const std::string& a, const std::string& b, base::Duration one_way);
 
   SimNetworkOptions& options() { return options_; }
 
@@ -95,6 +97,7 @@ class SimFabric {
   std::set<Link> cuts_;
   std::set<Link> rejects_;
   std::map<Link, base::Duration> slow_;
+  std::map<Link, base::Duration> latencies_;
   std::vector<std::weak_ptr<Connection>> connections_;
   std::uint32_t next_port_ = 40'000;
 };

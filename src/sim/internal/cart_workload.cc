@@ -137,7 +137,7 @@ void CartWorkload::set_or_remove(std::size_t client) {
 
 std::string CartWorkload::difference_of_copies() {
   std::map<std::size_t, std::uint64_t> hashes;
-  for (const std::string& name : world_.names()) {
+  for (const std::string& name : world_.present()) {
     node::Node* const node = world_.machine(name).node();
     const auto database =
         node == nullptr ? std::nullopt : node->router()->database(options_.database);
@@ -210,7 +210,7 @@ void CartWorkload::read_final_state() {
 
 // The final reads have spoken.
 std::string CartWorkload::judge() {
-  for (const std::string& name : world_.names()) {
+  for (const std::string& name : world_.present()) {
     const leaderless::Counters counters =
         world_.machine(name).node()->leaderless()->status().counters;
     for (const auto& [mark, count] : {std::pair("sloppy_write", counters.sloppy_writes),

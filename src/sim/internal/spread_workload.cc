@@ -336,7 +336,8 @@ std::string SpreadWorkload::serializable_for(const std::vector<Command>& command
 
 void SpreadWorkload::ask_router(codec::CommandBuilder command, router::Caller::OnResults then) {
   ++open_;
-  world_.machine(world_.names()[prng_.below(world_.names().size())])
+  const std::vector<std::string> names = world_.present();
+  world_.machine(names[prng_.below(names.size())])
       .ask(std::move(command),
            [this, go = std::move(then)](const base::Result<std::string>& results) mutable {
              --open_;
