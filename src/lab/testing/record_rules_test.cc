@@ -36,7 +36,7 @@ TEST(RecordRules, AGoodRunBreaksNone) {
 
 TEST(RecordRules, EachDamageIsNamed) {
   const std::vector<std::pair<std::string, std::function<void(Json&)>>> damages{
-      {"version", [](Json& run) { run["version"] = 2; }},
+      {"version", [](Json& run) { run["version"] = 1; }},
       {"'steps' is no list", [](Json& run) { run.erase("steps"); }},
       {"it ends by", [](Json& run) { run["end"]["reason"] = "boredom"; }},
       {"two processes", [](Json& run) { run["processes"][1]["name"] = "a"; }},
