@@ -8,8 +8,11 @@
 #include <gtest/gtest.h>
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
+#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -37,6 +40,31 @@ TEST(EnvironmentTest, OnlyLargeValuesGoPastThePageCache) {
   };
   EXPECT_EQ(goes_directly("7.blob"), possible);
   EXPECT_FALSE(goes_directly("8.sst"));
+  std::filesystem::remove_all(folder);
+}
+
+// RocksDB 7.8.3 aborts if the disk fills up between the creation of an empty table and its write.
+TEST(EnvironmentTest, TheOutputOfACompactionHasSpaceForAnEmptyTable) {
+  std::string folder = testing::TempDir() + "environment_XXXXXX";
+  ASSERT_NE(::mkdtemp(folder.data()), nullptr);
+  const int probe = ::open((folder + "/probe").c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+  const bool can_reserve = ::fallocate(probe, FALLOC_FL_KEEP_SIZE, 0, 1) == 0;
+  ::close(probe);
+
+  const std::string path = folder + "/9.sst";
+  const std::atomic<std::uint64_t> left_to_others = 0;
+  std::unique_ptr<rocksdb::FSWritableFile> file;
+  engine_rocksdb::set_merging_thread(&left_to_others);
+  EXPECT_TRUE(engine_rocksdb::environment()
+                  .GetFileSystem()
+                  ->NewWritableFile(path, {}, &file, nullptr)
+                  .ok());
+  engine_rocksdb::set_merging_thread(nullptr);
+
+  struct stat info{};
+  EXPECT_EQ(::stat(path.c_str(), &info), 0);
+  EXPECT_EQ(info.st_size, 0);
+  EXPECT_EQ(info.st_blocks * 512 >= 4096, can_reserve);
   std::filesystem::remove_all(folder);
 }
 

@@ -2,11 +2,14 @@
 
 #include "engine_rocksdb/internal/read_errors.h"
 
+#include <fcntl.h>
 #include <rocksdb/file_system.h>
 #include <sys/statvfs.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -25,6 +28,22 @@ constexpr std::uint64_t kSpareShare = 10;
 // A merge whose output is nothing but removed ranges must not fail: RocksDB asserts (7.8.3). Such a
 // file is small.
 constexpr std::uint64_t kAlwaysWritten = std::uint64_t{2} << 20;
+
+// A compaction that drops all its keys still writes a table, an empty one. If that write finds the
+// disk full, RocksDB 7.8.3 asserts in SmallestUserKey(); a failure to create the file is harmless.
+// So the space for an empty table is reserved when the file is created. Returns false only if there
+// is none: a file system that cannot reserve must still be able to compact.
+bool reserve_empty_table(const std::string& path) {
+  constexpr off_t kEmptyTableMax = 8192;
+  const int file = ::open(path.c_str(), O_WRONLY | O_CLOEXEC);
+  if (file < 0) {
+    return true;
+  }
+  const bool is_full = ::fallocate(file, FALLOC_FL_KEEP_SIZE, 0, kEmptyTableMax) != 0 &&
+                       (errno == ENOSPC || errno == EDQUOT);
+  ::close(file);
+  return !is_full;
+}
 
 Name name_of(std::string_view path) {
   const std::string_view name = path.substr(path.rfind('/') + 1);
@@ -107,6 +126,11 @@ class Files final : public rocksdb::FileSystemWrapper {
                                     rocksdb::IODebugContext* debug) override {
     rocksdb::IOStatus status = open_for_writing(path, options, file, debug);
     if (status.ok() && merging_thread != nullptr) {
+      if (path.ends_with(".sst") && !reserve_empty_table(path)) {
+        file->reset();
+        ::unlink(path.c_str());
+        return rocksdb::IOStatus::NoSpace("no space for the output of a compaction");
+      }
       *file = std::make_unique<MergeOutput>(std::move(*file), path, *merging_thread);
     }
     return status;
