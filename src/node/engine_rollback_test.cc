@@ -299,5 +299,17 @@ TEST_F(EngineRollbackTest, AnAbsorbedShardStaysUntilTheMergeIsInACheckpoint) {
   expect_filled(0, 17, kKeyCount);
 }
 
+// Announcing the older version would admit programs that cannot read the cluster's data.
+TEST_F(EngineRollbackTest, TheAnnouncedClusterVersionNeverGoesBack) {
+  begin(Duration::seconds(9));
+  const std::size_t node = bystander();
+  await_housekeeping();
+  roll_back(node);
+  load_as_after_failed_apply(node, model::kHomeShard);
+  ASSERT_EQ(replica(node)->cluster_version(), model::kClusterVersionFirst);
+  wait(Duration::seconds(2));
+  EXPECT_EQ(machines_[node]->log.count("the cluster is at version 1"), 0U);
+}
+
 }  // namespace
 }  // namespace ostraka::node::testing

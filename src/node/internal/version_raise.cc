@@ -34,7 +34,8 @@ model::ClusterVersion known_by_all(const model::Configuration& members, model::N
 }
 
 void VersionRaise::tick(replica::Replica& replica) {
-  if (const model::ClusterVersion now = replica.cluster_version(); now != in_force_) {
+  // A replica whose engine has reopened shows an older version until it has replayed its log.
+  if (const model::ClusterVersion now = replica.cluster_version(); now > in_force_) {
     announce(now);
   }
   const model::Configuration& members = replica.protocol().configuration();
