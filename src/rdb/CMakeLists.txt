@@ -2,6 +2,8 @@ ostraka_module(
   NAME rdb
   LAYER 1b
   SOURCES
+    aof.cc
+    back_length.cc
     encoding.cc
     file.cc
     internal/packed.cc
@@ -9,9 +11,9 @@ ostraka_module(
     timed_hash.cc
     value.cc
     write_stream.cc
-  HEADERS encoding.h file.h stream.h timed_hash.h value.h
+  HEADERS aof.h back_length.h encoding.h file.h stream.h timed_hash.h value.h
   INTERNAL_HEADERS internal/packed.h internal/read_stream.h
   DEPS base codec
-  TESTS file_test.cc newer_servers_test.cc value_test.cc
-  FUZZ file_fuzz.cc
+  TESTS aof_test.cc compatibility_test.cc file_test.cc newer_servers_test.cc value_test.cc
+  FUZZ aof_fuzz.cc file_fuzz.cc
   TEST_DATA testdata)

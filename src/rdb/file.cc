@@ -13,8 +13,9 @@ namespace {
 
 constexpr std::string_view kMagic = "REDIS";
 constexpr std::string_view kMagicOfValkey = "VALKEY";
-constexpr std::size_t kHeadBytes = 9;   // either of them, and the digits of a version
-constexpr unsigned kVersionOldest = 5;  // the first with a checksum
+constexpr std::size_t kHeadBytes = 9;  // either of them, and the digits of a version
+constexpr unsigned kVersionOldest = 1;
+constexpr unsigned kVersionWithChecksum = 5;
 constexpr std::size_t kStringMax = std::numeric_limits<std::size_t>::max();
 
 // What stands between keys.
@@ -33,12 +34,27 @@ constexpr std::uint8_t kExpires = 253;
 constexpr std::uint8_t kDatabase = 254;
 constexpr std::uint8_t kEnd = 255;
 
-class Nobody final : public Visitor {
-  void on_item(std::string /*item*/) override {}
+class ItemCounter final : public Visitor {
+ public:
+  std::uint64_t items = 0;
+
+ private:
+  void on_item(std::string /*item*/) override { ++items; }
   void on_deadline(std::int64_t /*ms*/) override {}
   void on_entry(StreamEntry /*entry*/) override {}
   void on_stream(StreamState /*state*/) override {}
 };
+
+// Nine characters of six bits each, then ten bits for the version of the module's encoding.
+std::string module_name(std::uint64_t id) {
+  constexpr std::string_view kAlphabet =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  std::string name;
+  for (unsigned shift = 58; shift >= 10; shift -= 6) {
+    name.push_back(kAlphabet[id >> shift & 0x3fU]);
+  }
+  return name;
+}
 
 }  // namespace
 
@@ -75,8 +91,9 @@ base::Status FileReader::begin() {
     return std::unexpected(error(
         base::ErrorCode::format_unknown,
         "the version '" + std::string(digits) +
-            "' of the format is not known: " + (is_of_valkey ? "80 of Valkey is" : "5 to 14 are")));
+            "' of the format is not known: " + (is_of_valkey ? "80 of Valkey is" : "1 to 14 are")));
   }
+  has_checksum_ = version >= kVersionWithChecksum;
   return {};
 }
 
@@ -143,7 +160,8 @@ void FileReader::skip_slot_import() {
 // What a module keeps beside its keys: nobody here could use it.
 void FileReader::skip_module() {
   enum Kind : std::uint8_t { end = 0, signed_one = 1, unsigned_one = 2, single = 3, real = 4 };
-  skip_lengths(3);  // which module, and when it wants to have it
+  skipped_modules_.insert(module_name(read_length(in_)));
+  skip_lengths(2);  // when the module wants to load it
   for (std::uint64_t kind = read_length(in_); kind != end && in_.ok(); kind = read_length(in_)) {
     if (kind == signed_one || kind == unsigned_one) {
       skip_lengths(1);
@@ -164,9 +182,13 @@ base::Result<std::optional<Piece>> FileReader::read_key(std::uint8_t form) {
     return std::unexpected(error(base::ErrorCode::format_unknown,
                                  name + " has " + std::string(explain_form(form, dialect_))));
   }
-  Nobody nobody;
+  ItemCounter counter;
   const base::ByteView rest = in_.rest();
-  if (!in_.ok() || !read_value(form, in_, kStringMax, nobody, dialect_)) {
+  if (!in_.ok() || !read_value(form, in_, kStringMax, counter, dialect_)) {
+    // Some versions of Redis saved collections without elements, and Redis skips them.
+    if (in_.ok() && counter.items == 0 && type_of(form, dialect_) != codec::DataType::stream) {
+      return std::nullopt;
+    }
     return std::unexpected(error(base::ErrorCode::malformed, name + " is damaged"));
   }
   piece.value = rest.substr(0, rest.size() - in_.remaining());
@@ -196,7 +218,9 @@ base::Result<std::optional<Piece>> FileReader::next() {
       return std::unexpected(
           error(base::ErrorCode::format_unknown, "a key has the metadata of a module"));
     } else if (!skip(mark)) {
-      return read_key(mark);
+      if (auto key = read_key(mark); !key.has_value() || key->has_value()) {
+        return key;
+      }
     }
   }
   return std::unexpected(
@@ -205,6 +229,9 @@ base::Result<std::optional<Piece>> FileReader::next() {
 
 // Zero: whoever wrote it did without.
 base::Status FileReader::compare() {
+  if (!has_checksum_) {
+    return {};
+  }
   const std::uint64_t end = offset();
   const std::uint64_t expected = in_.u64();
   if (!in_.ok()) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -34,11 +35,13 @@ class FileReader {
 
   // The next one, nothing at the end. Errors: malformed, format_unknown; both name the place.
   [[nodiscard]] base::Result<std::optional<Piece>> next();
-  // How far this has come.
+  // How far this has come. At the end: the size of the dump, which commands may follow.
   [[nodiscard]] std::uint64_t offset() const { return file_.size() - in_.remaining(); }
   // Where the commands that a server sends behind this dump write until their first SELECT. Known
   // at the end.
   [[nodiscard]] std::uint64_t database_of_commands() const { return database_of_commands_; }
+  // The modules whose auxiliary data, which belongs to no key, was skipped so far.
+  [[nodiscard]] const std::set<std::string>& skipped_modules() const { return skipped_modules_; }
 
  private:
   [[nodiscard]] base::Status begin();
@@ -48,6 +51,7 @@ class FileReader {
   void skip_slot_import();
   void skip_module();
   void skip_lengths(int count);
+  // Nothing: the collection is empty.
   [[nodiscard]] base::Result<std::optional<Piece>> read_key(std::uint8_t form);
   [[nodiscard]] base::Status compare();
   [[nodiscard]] base::Error error(base::ErrorCode code, std::string_view what) const;
@@ -57,11 +61,13 @@ class FileReader {
   base::Reader in_;
   bool compares_;
   bool has_begun_ = false;
+  bool has_checksum_ = true;
   std::uint64_t at_ = 0;  // the piece that is being read begins there
   Dialect dialect_ = Dialect::redis;
   std::uint64_t database_ = 0;
   std::uint64_t database_of_commands_ = 0;
   std::optional<std::int64_t> expires_ms_;
+  std::set<std::string> skipped_modules_;
 };
 
 // Takes keys whose values may come in parts.

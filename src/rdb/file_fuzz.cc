@@ -1,6 +1,7 @@
 // A file and a value of arbitrary bytes: read to an end or an error, within their bounds.
 #include "base/assert.h"
 #include "codec/field_expiry.h"
+#include "rdb/back_length.h"
 #include "rdb/file.h"
 #include "rdb/timed_hash.h"
 #include "rdb/value.h"
@@ -47,6 +48,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     OSTRAKA_ASSERT((*piece)->value.size() <= size, "a value is part of the file");
   }
+  static_cast<void>(rdb::recode_stream(bytes, rdb::BackLength::minimal));
   for (const rdb::Dialect dialect : {rdb::Dialect::redis, rdb::Dialect::valkey}) {
     base::Reader in(bytes);
     const std::uint8_t form = in.u8();

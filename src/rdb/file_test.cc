@@ -97,7 +97,7 @@ TEST(Files, WhatIsNotKnownIsNamed) {
   std::vector<Piece> pieces;
   EXPECT_EQ(read_all("PK\x03\x04", pieces), "this is no dump of Redis, at byte 0 of 4");
   EXPECT_EQ(read_all("REDIS0099\xff", pieces),
-            "the version '0099' of the format is not known: 5 to 14 are, at byte 0 of 10");
+            "the version '0099' of the format is not known: 1 to 14 are, at byte 0 of 10");
   EXPECT_EQ(read_all("REDIS0012\x07\x04json....", pieces),
             "key 'json' of database 0 has the value of a module, at byte 9 of 19");
 }

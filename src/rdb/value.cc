@@ -25,6 +25,7 @@ constexpr std::uint8_t kSet = 2;
 constexpr std::uint8_t kSortedSetOfTexts = 3;
 constexpr std::uint8_t kHash = 4;
 constexpr std::uint8_t kSortedSet = 5;
+constexpr std::uint8_t kHashZipmap = 9;
 constexpr std::uint8_t kListZipped = 10;
 constexpr std::uint8_t kSetOfIntegers = 11;
 constexpr std::uint8_t kSortedSetZipped = 12;
@@ -56,6 +57,7 @@ constexpr FormRow kForms[] = {
     {kSortedSetOfTexts, DataType::sorted_set},
     {kHash, DataType::hash},
     {kSortedSet, DataType::sorted_set},
+    {kHashZipmap, DataType::hash},
     {kListZipped, DataType::list},
     {kSetOfIntegers, DataType::set},
     {kSortedSetZipped, DataType::sorted_set},
@@ -122,6 +124,9 @@ class ValueReader {
         break;
       case kSetOfIntegers:
         add_integers(string());
+        break;
+      case kHashZipmap:
+        add_pack(string(), read_zipmap);
         break;
       case kListZipped:
       case kSortedSetZipped:
@@ -320,8 +325,6 @@ std::string_view explain_form(std::uint8_t form, Dialect dialect) {
     case 6:
     case 7:
       return "the value of a module";
-    case 9:
-      return "a hash as Redis wrote it before 2.6";
     case 22:
     case 23:
       return "a hash as Redis wrote it before 7.4 was released";

@@ -1,4 +1,4 @@
-// Values as Redis writes them into files and payloads of DUMP: those of Redis 5 to 8.8 and of
+// Values as Redis writes them into files and payloads of DUMP: those of Redis up to 8.8 and of
 // Valkey 9 are read, but for arrays; the plain forms of 7.0 are written, and that of 7.4 for a hash
 // whose fields expire.
 //

@@ -1,8 +1,9 @@
 #include "rdb/internal/packed.h"
 
 #include <algorithm>
-#include <array>
+#include <bit>
 #include <limits>
+#include <utility>
 
 namespace ostraka::rdb {
 namespace {
@@ -85,10 +86,39 @@ std::string ziplist_item(base::Reader& in) {
   }
 }
 
-std::size_t bytes_of_size(std::size_t size) {
-  constexpr std::array<std::size_t, 4> kBounds = {127, 16382, 2097150, 268435454};
-  return 1 + static_cast<std::size_t>(std::ranges::count_if(
-                 kBounds, [size](std::size_t bound) { return size > bound; }));
+// Whether the two encodings of BackLength differ for an item of this size.
+bool is_at_boundary(std::size_t size) {
+  return size == (1U << 14U) - 1 || size == (1U << 21U) - 1 || size == (1U << 28U) - 1;
+}
+
+// Seven bits in each byte, the most significant first. All bytes but the first have the top bit.
+std::string back_length_of(std::size_t size, BackLength encoding) {
+  std::size_t bytes = (static_cast<std::size_t>(std::bit_width(size)) + 6) / 7;
+  bytes += encoding == BackLength::padded && is_at_boundary(size) ? 1 : 0;
+  std::string out;
+  while (bytes-- > 0) {
+    out.push_back(static_cast<char>((size >> (7 * bytes) & 0x7fU) | (out.empty() ? 0 : 0x80U)));
+  }
+  return out;
+}
+
+// The padded encoding begins with a zero byte and the minimal one never does. The bytes are
+// compared because a wrong guess of their number would corrupt the next item.
+void skip_back_length(base::Reader& in, std::size_t size) {
+  const std::string expected =
+      back_length_of(size, in.rest().starts_with('\0') ? BackLength::padded : BackLength::minimal);
+  if (in.raw(expected.size()) != expected) {
+    in.mark_bad();
+  }
+}
+
+std::size_t zipmap_length(base::Reader& in) {
+  constexpr std::uint8_t kLong = 0xfe;
+  const std::uint8_t first = in.u8();
+  if (first == kEnd) {
+    in.mark_bad();
+  }
+  return first == kLong ? in.u32() : first;
 }
 
 }  // namespace
@@ -100,7 +130,7 @@ bool read_listpack(base::ByteView pack, const OnPackedItem& on_item) {
   while (has_more(in)) {
     const std::size_t before = in.remaining();
     std::string item = listpack_item(in);
-    in.raw(bytes_of_size(before - in.remaining()));
+    skip_back_length(in, before - in.remaining());
     if (!in.ok()) {
       return false;
     }
@@ -128,6 +158,48 @@ bool read_ziplist(base::ByteView pack, const OnPackedItem& on_item) {
   }
   in.u8();
   return in.finished();
+}
+
+bool read_zipmap(base::ByteView pack, const OnPackedItem& on_item) {
+  base::Reader in(pack);
+  in.u8();  // the number of fields
+  while (has_more(in)) {
+    std::string field(in.raw(zipmap_length(in)));
+    const std::size_t size = zipmap_length(in);
+    const std::size_t unused = in.u8();
+    std::string value(in.raw(size));
+    in.raw(unused);
+    if (!in.ok()) {
+      return false;
+    }
+    on_item(std::move(field));
+    on_item(std::move(value));
+  }
+  in.u8();
+  return in.finished();
+}
+
+std::optional<std::string> recode_listpack(base::ByteView pack, BackLength wanted) {
+  base::Reader in(pack);
+  in.u32();  // its size, which may change
+  std::string body(in.raw(sizeof(std::uint16_t)));
+  bool differs = false;
+  while (in.ok() && has_more(in)) {
+    const base::ByteView rest = in.rest();
+    listpack_item(in);
+    const std::size_t size = rest.size() - in.remaining();
+    skip_back_length(in, size);
+    body += rest.substr(0, size);
+    body += back_length_of(size, wanted);
+    differs = differs || is_at_boundary(size);
+  }
+  body += in.raw(1);
+  if (!differs || !in.finished()) {
+    return std::nullopt;
+  }
+  std::string out;
+  base::Writer(out).u32(static_cast<std::uint32_t>(sizeof(std::uint32_t) + body.size()));
+  return out + body;
 }
 
 void ListpackWriter::add(std::int64_t number) {
@@ -167,12 +239,7 @@ void ListpackWriter::add(base::ByteView text) {
 }
 
 void ListpackWriter::end_item(std::size_t begin) {
-  const std::size_t size = items_.size() - begin;
-  for (std::size_t left = bytes_of_size(size); left-- > 0;) {
-    const std::size_t part = size >> (7 * left) & 0x7fU;
-    const bool is_first = left + 1 == bytes_of_size(size);
-    items_.push_back(static_cast<char>(is_first ? part : part | 0x80U));
-  }
+  items_ += back_length_of(items_.size() - begin, BackLength::padded);
   ++count_;
 }
 
