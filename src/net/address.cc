@@ -101,6 +101,12 @@ base::Result<std::vector<SocketAddress>> resolve(const Address& address) {
   const std::string port = std::to_string(address.port);
   const int code = getaddrinfo(address.host.empty() ? nullptr : address.host.c_str(), port.c_str(),
                                &hints, &found);
+  if (code == EAI_AGAIN) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "host \"" + address.host +
+                          "\": the DNS lookup timed out or the name server failed; check the name "
+                          "server, or give an IP address");
+  }
   if (code != 0) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "host \"" + address.host + "\": " + gai_strerror(code));

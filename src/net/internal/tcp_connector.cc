@@ -17,9 +17,15 @@ TcpConnector::TcpConnector(Reactor& reactor, std::string name, base::Instant dea
       name_(std::move(name)),
       on_result_(std::move(on_result)),
       last_error_{base::ErrorCode::connection_closed, "connecting to " + name_} {
-  deadline_ = reactor_.make_timer(
-      [this] { finish(base::fail(base::ErrorCode::deadline_exceeded, "connecting to " + name_)); });
-  deadline_->arm(deadline);
+  const base::Result<Address> parsed = parse_address(name_);
+  const bool needs_lookup = parsed.has_value() && !is_numeric(*parsed);
+  deadline_ = reactor_.make_timer([this, needs_lookup] {
+    const char* const cause =
+        needs_lookup && addresses_.empty() ? ": the DNS lookup of its name timed out" : "";
+    finish(base::fail(base::ErrorCode::deadline_exceeded, "connecting to " + name_ + cause));
+  });
+  // A caller's own timer for the same deadline must not fire first and hide that cause.
+  deadline_->arm(needs_lookup ? deadline - base::Duration::milliseconds(1) : deadline);
 }
 
 TcpConnector::~TcpConnector() { drop_socket(); }

@@ -19,6 +19,19 @@ bool may_ask_again(base::ErrorCode code) {
   return base::is_retryable(code) || base::certainty_of(code) == base::Certainty::indefinite;
 }
 
+// A Redis or HTTP port accepts the connection and then waits, closes it or answers nonsense.
+base::Error with_port_advice(base::Error error) {
+  const bool is_silent =
+      error.code == base::ErrorCode::deadline_exceeded && error.context.starts_with("calling ");
+  if (is_silent || error.code == base::ErrorCode::connection_closed ||
+      error.code == base::ErrorCode::malformed) {
+    error.context +=
+        " (no node answered there: --join takes a member's --peer address, not its Redis or HTTP "
+        "address)";
+  }
+  return error;
+}
+
 }  // namespace
 
 Joining::Joining(NodeContext& node, std::move_only_function<base::Status()> on_admitted)
@@ -62,7 +75,7 @@ void Joining::on_reply(base::Result<base::Buffer> reply) {
   base::Result<JoinReply> answer = reply.has_value() ? decode_join_reply(reply->view())
                                                      : std::unexpected(std::move(reply).error());
   if (!answer.has_value()) {
-    refused(std::move(answer).error(), {});
+    refused(with_port_advice(std::move(answer).error()), {});
     return;
   }
   if (answer->error != 0) {

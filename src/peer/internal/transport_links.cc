@@ -25,7 +25,7 @@ std::string reason_of(const base::Error& failure) {
     return "connection closed";
   }
   if (failure.code == base::ErrorCode::deadline_exceeded) {
-    return "no answer";
+    return failure.context.contains("DNS") ? "DNS lookup timed out" : "no answer";
   }
   return failure.context.empty() ? failure.to_string() : failure.context;
 }
