@@ -62,6 +62,7 @@ ostraka_module(
     internal/replication_promises.cc
     internal/reported_bounds.cc
     internal/reporting.cc
+    internal/restore_status.cc
     internal/ring_keeper.cc
     internal/router_calls.cc
     internal/serving.cc
@@ -157,6 +158,7 @@ ostraka_module(
     internal/replication_promises.h
     internal/reported_bounds.h
     internal/reporting.h
+    internal/restore_status.h
     internal/retention.h
     internal/ring_keeper.h
     internal/router_calls.h

@@ -134,6 +134,7 @@ ostraka_module(
     server_info.h
     session_token.h
     statistics.h
+    restore_note.h
     stored_code.h
     users.h
   INTERNAL_HEADERS

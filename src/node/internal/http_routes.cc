@@ -1,6 +1,7 @@
 #include "node/internal/http_routes.h"
 
 #include "node/internal/json_text.h"
+#include "node/internal/restore_status.h"
 #include "node/internal/ring_keeper.h"
 
 #include <nlohmann/json.hpp>
@@ -150,9 +151,10 @@ void add_routes(gateway::http::Server& server, NodeContext& node, Reporting& rep
       server, {.ready = [&node] { return node.is_ready(); },
                .metrics = [&reporting](base::MetricsText& out) { reporting.append_metrics(out); },
                .status_json = nullptr});
-  server.route("GET", "/status", [&reporting](const Request&, Responder responder) {
-    reporting.cluster_status([to = std::move(responder)](const std::string& json) mutable {
-      to.respond({.status = 200, .content_type = kJson, .body = json + "\n"});
+  server.route("GET", "/status", [&node, &reporting](const Request&, Responder responder) {
+    reporting.cluster_status([&node, to = std::move(responder)](const std::string& json) mutable {
+      to.respond(
+          {.status = 200, .content_type = kJson, .body = with_restore_status(node, json) + "\n"});
     });
   });
   struct Route {

@@ -7,6 +7,7 @@
 #include "codec/result_value.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/job.h"
+#include "gateway/resp/restore_note.h"
 
 #include <limits>
 #include <string>
@@ -15,12 +16,9 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-// In the home shard, beyond every database, and never restored.
-constexpr model::KeyspaceId kBackupKeyspace{0xffff'0010U};
 // The identifier of a cluster follows from names and addresses, which a restored one may have
 // again.
 constexpr base::ByteView kIdentityKey = "identity";
-constexpr base::ByteView kRestoringKey = "restoring";
 constexpr std::size_t kIdentityBytes = 32;
 constexpr std::size_t kRestoringBytesMax = 1024;
 constexpr std::int64_t kKeyspacesPerCall = 1000;
