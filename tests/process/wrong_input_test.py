@@ -101,6 +101,10 @@ def check_files(folder):
     expect_refusal(["check", str(bad)], USAGE, "bad.jsonl", "line 2")
     expect_refusal(["check", "--model", "wild", str(bad)], USAGE, "wild", "register")
     expect_refusal(["check", "--level", "wild", str(bad)], USAGE, "wild", "linearizable")
+    (folder / "empty.jsonl").write_text("\n")
+    for level in ("linearizable", "causal", "serializable"):
+        expect_refusal(["check", "--level", level, str(folder / "empty.jsonl")], USAGE,
+                       "nothing to check")
     expect_refusal(["sim", "--scenario", "none"], USAGE, "none", "--list")
     expect_refusal(["sim", "--scenario", "storm", "--plant", "none"], USAGE, "none")
 

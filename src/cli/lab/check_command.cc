@@ -62,6 +62,12 @@ void print_json(const check::Report& report, const RecordedHistory& history, che
 
 }  // namespace
 
+int refuse_empty_history(const CheckArguments& arguments) {
+  complain("check: " + arguments.file +
+           ": the history is empty, or all its operations failed: there is nothing to check");
+  return kExitUsage;
+}
+
 int run_check(const CheckArguments& arguments) {
   if (const auto isolation = isolation_named(arguments.level)) {
     return check_transactions(*isolation, arguments);
@@ -86,6 +92,9 @@ int run_check(const CheckArguments& arguments) {
   if (!history.has_value()) {
     complain("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
+  }
+  if (history->operations.empty()) {
+    return refuse_empty_history(arguments);
   }
   const check::Report report = check::check_linearizable(model, history->operations);
   const bool valid = report.verdict == check::Verdict::valid;

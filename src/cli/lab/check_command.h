@@ -15,4 +15,7 @@ struct CheckArguments {
 // Exit code: 0 valid, 1 invalid (or not decided within the budget), 2 bad input.
 int run_check(const CheckArguments& arguments);
 
+// A recorder that wrote nothing must not pass for a correct system. Returns the exit code.
+[[nodiscard]] int refuse_empty_history(const CheckArguments& arguments);
+
 }  // namespace ostraka::cli

@@ -84,6 +84,9 @@ int check_session_level(check::SessionLevel level, const CheckArguments& argumen
     complain("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
   }
+  if (history->operations.empty()) {
+    return refuse_empty_history(arguments);
+  }
   const auto report = check::check_sessions(level, history->operations);
   if (!report.has_value()) {
     complain("check: " + arguments.file + ": " + report.error().context);

@@ -85,6 +85,9 @@ int check_transactions(check::Isolation level, const CheckArguments& arguments) 
     complain("check: " + arguments.file + ": " + history.error().context);
     return kExitUsage;
   }
+  if (history->transactions.empty()) {
+    return refuse_empty_history(arguments);
+  }
   const check::IsolationReport report =
       check::check_isolation(level, history->transactions, history->spelling);
   const auto put = arguments.json ? verdict_as_json : verdict_as_text;
