@@ -60,6 +60,7 @@ struct LoadOptions {
   bool check_writes = false;
   // Redis: sent in place of SET and GET, with __key__, __value__ and __random__ filled in.
   std::vector<std::string> command;
+  std::string user;                             // Redis AUTH; empty: the default user
   std::string password;                         // Redis AUTH
   std::shared_ptr<const tls::Credentials> tls;  // null: plain
   std::uint32_t database = 0;                   // Redis SELECT; of a keyspace, too

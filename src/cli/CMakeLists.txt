@@ -16,6 +16,8 @@ ostraka_module(
     internal/backup_report.cc
     internal/command_spool.cc
     internal/command_translation.cc
+    internal/connection/endpoint_list.cc
+    internal/connection/port_probe.cc
     internal/database_move.cc
     internal/deadline_release.cc
     internal/demo_cluster.cc
@@ -27,6 +29,12 @@ ostraka_module(
     internal/endpoint.cc
     internal/following.cc
     internal/http_client.cc
+    internal/import/aof_replay.cc
+    internal/import/file_source.cc
+    internal/import/final_offset.cc
+    internal/import/redis_cluster.cc
+    internal/import/server_source.cc
+    internal/import/survey.cc
     internal/key_loader.cc
     internal/keyspace_changes.cc
     internal/keyspace_history.cc
@@ -35,6 +43,7 @@ ostraka_module(
     internal/nameless_file.cc
     internal/password_flags.cc
     internal/placement_summary.cc
+    internal/printable.cc
     internal/progress.cc
     internal/redis_client.cc
     internal/redis_flags.cc
@@ -68,6 +77,8 @@ ostraka_module(
     internal/backup_report.h
     internal/command_spool.h
     internal/command_translation.h
+    internal/connection/endpoint_list.h
+    internal/connection/port_probe.h
     internal/database_move.h
     internal/deadline_release.h
     internal/demo_cluster.h
@@ -80,6 +91,15 @@ ostraka_module(
     internal/following.h
     internal/held_deadlines.h
     internal/http_client.h
+    internal/import/aof_replay.h
+    internal/import/command_source.h
+    internal/import/file_source.h
+    internal/import/final_offset.h
+    internal/import/redis_cluster.h
+    internal/import/server_source.h
+    internal/import/source.h
+    internal/import/survey.h
+    internal/import/target_databases.h
     internal/key_loader.h
     internal/keyspace_changes.h
     internal/keyspace_history.h
@@ -88,6 +108,7 @@ ostraka_module(
     internal/nameless_file.h
     internal/password_flags.h
     internal/placement_summary.h
+    internal/printable.h
     internal/progress.h
     internal/redis_client.h
     internal/redis_flags.h
@@ -105,7 +126,7 @@ ostraka_module(
     internal/tls_flags.h
     internal/whole_keys.h
   DEPS backup base bench codec file gateway/resp kv model net node port protocol/engines rdb server tls
-  TESTS bench_command_test.cc command_translation_test.cc placement_summary_test.cc
+  TESTS bench_command_test.cc command_translation_test.cc parsers_test.cc placement_summary_test.cc
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   PUBLIC_EXTERNAL CLI11::CLI11)
 

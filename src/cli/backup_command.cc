@@ -4,11 +4,12 @@
 #include "cli/commands.h"
 #include "cli/internal/backup_client.h"
 #include "cli/internal/backup_report.h"
+#include "cli/internal/connection/endpoint_list.h"
+#include "cli/internal/password_flags.h"
 #include "cli/internal/redis_flags.h"
 #include "cli/internal/restore.h"
 #include "codec/time_text.h"
 #include "file/posix_file_system.h"
-#include "node/cluster.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -127,6 +128,9 @@ class BackupCommand final : public Command {
     if (const int code = reach(); code != kExitOk) {
       return code;
     }
+    if (const int code = choose_http(); code != kExitOk) {
+      return code;
+    }
     BackupClient client(server_.server(), client_options(), progress_);
     return restore_backup(**files, *folder, client, progress_, restoring_);
   }
@@ -160,8 +164,10 @@ class BackupCommand final : public Command {
   }
 
   void declare_restore() {
-    restore_->add_option("--http", restoring_.http,
-                         "HTTP address of any node; needed to make keyspaces and set history");
+    restore_->add_option(
+        "--http", http_,
+        "HTTP address or URL of any node; needed to make keyspaces and set history");
+    add_http_password_flags(*restore_, restoring_.http.password);
     restore_->add_option("--at", at_,
                          "As of this time, where history was kept: 2026-03-01T14:30:00Z, or "
                          "milliseconds since 1970. Not of leaderless keyspaces");
@@ -186,10 +192,13 @@ class BackupCommand final : public Command {
   }
 
   int read_restore_flags() {
-    if (!restoring_.http.empty() && !node::is_valid_address(restoring_.http)) {
-      complain(
-          fmt::format("--http '{}' is no HOST:PORT (example: 127.0.0.1:8379)", restoring_.http));
-      return kExitUsage;
+    if (!http_.empty()) {
+      const auto listed = parse_endpoints(http_, PortKind::http, "--http");
+      if (!listed.has_value() || listed->size() > 1) {
+        complain(listed.has_value() ? "--http takes one address" : listed.error().context);
+        return kExitUsage;
+      }
+      http_endpoint_ = listed->front();
     }
     if (const char* const folder = std::getenv("TMPDIR"); restoring_.spool.empty()) {
       restoring_.spool = folder != nullptr ? folder : "/tmp";
@@ -203,6 +212,23 @@ class BackupCommand final : public Command {
       return kExitUsage;
     }
     restoring_.wish.at_ms = time->as_milliseconds();
+    return kExitOk;
+  }
+
+  // What is not given for the HTTP port is as for the Redis port.
+  int choose_http() {
+    RestoreHttp& http = restoring_.http;
+    const auto tls =
+        server_.tls().load(http_endpoint_.uses_tls.value_or(server_.server().tls != nullptr));
+    if (!tls.has_value()) {
+      complain(tls.error().context);
+      return kExitUsage;
+    }
+    http.address = http_endpoint_.address;
+    http.tls = *tls;
+    for (const std::string& password : {http_endpoint_.password, server_.server().password}) {
+      http.password = http.password.empty() ? password : http.password;
+    }
     return kExitOk;
   }
 
@@ -285,6 +311,8 @@ class BackupCommand final : public Command {
   Progress progress_;
   backup::CreateOptions creating_;
   RestoreOptions restoring_;
+  std::string http_;
+  ListedEndpoint http_endpoint_;
   std::optional<std::string> at_;
   double rate_mb_ = 8;
   double file_mb_ = 64;

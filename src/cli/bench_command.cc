@@ -420,6 +420,7 @@ class BenchCommand final : public Command {
     app->add_option("--seed", load.seed, "Of keys and of the mix")
         ->check(zero_or_more())
         ->capture_default_str();
+    add_user_flag(*app, load.user);
     add_password_flags(*app, load.password);
     tls_.declare(*app);
     app->add_option(

@@ -67,6 +67,11 @@ class StatusCommand final : public Command {
     if (status.contains("waiting_for")) {
       fmt::print("no leader: {}\n", cell(status, "waiting_for"));
     }
+    if (status.contains("unfinished_restore")) {
+      fmt::print(
+          "restore: not finished, so the data is incomplete. If 'ostraka backup restore' is not "
+          "running, repeat it\n");
+    }
     print_table(status["nodes"], {"name", "role", "term", "commit", "applied", "lag", "lease",
                                   "disk", "version", "reachable", "redis", "http", "peer"});
     fmt::print("{}", summary);

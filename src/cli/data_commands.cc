@@ -1,5 +1,6 @@
 // get, put, del, scan: over the Redis protocol to any node.
 #include "cli/commands.h"
+#include "cli/internal/printable.h"
 #include "cli/internal/redis_client.h"
 #include "cli/internal/redis_flags.h"
 #include "cli/numbers.h"
@@ -61,7 +62,8 @@ class DataCommand : public Command {
  protected:
   void declare_common(CLI::App& app) {
     server_.declare(app);
-    app.add_option("--db", database_, "Database number, 0 to 15 (0)")->check(CLI::Range(0, 15));
+    app.add_option("--db", database_, "Number of the database or keyspace (0)")
+        ->check(zero_or_more());
   }
   void declare_consistency(CLI::App& app) {
     CLI::Option* consistency = app.add_option("--consistency", consistency_,
@@ -109,7 +111,11 @@ class DataCommand : public Command {
       return unknown ? kExitUnknown : kExitUnreachable;
     }
     if (answer->is_error()) {
-      complain(answer->text);
+      const bool is_absent = answer->text.starts_with("ERR DB index");
+      complain(is_absent ? fmt::format("--db {}: there is no such database; 'ostraka keyspace "
+                                       "list' shows the numbers",
+                                       database_)
+                         : answer->text);
       return code_of_reply(answer->text);
     }
     reply = std::move(*answer);
@@ -232,6 +238,7 @@ class ScanCommand final : public DataCommand {
     app->add_option("PATTERN", pattern_, "Glob pattern (*)");
     app->add_option("--limit", limit_, "At most so many keys")->check(above_zero());
     app->add_flag("--values", values_, "Print the values too, behind a tab");
+    app->add_flag("--raw", is_raw_, "Do not escape control characters and invalid UTF-8");
     declare_common(*app);
     declare_consistency(*app);
     app->footer(std::string(kCodes) +
@@ -271,15 +278,19 @@ class ScanCommand final : public DataCommand {
   }
 
  private:
+  [[nodiscard]] std::string shown(const std::string& text) const {
+    return is_raw_ ? text : printable(text);
+  }
+
   int print(const std::string& key) {
     if (!values_) {
-      fmt::print("{}\n", key);
+      fmt::print("{}\n", shown(key));
       return kExitOk;
     }
     Reply value;
     const int code = call({"GET", key}, false, value);
     if (code == kExitOk && value.kind != Reply::Kind::nil) {
-      fmt::print("{}\t{}\n", key, value.text);
+      fmt::print("{}\t{}\n", shown(key), shown(value.text));
     }
     return code;
   }
@@ -287,6 +298,7 @@ class ScanCommand final : public DataCommand {
   std::string pattern_ = "*";
   std::uint64_t limit_ = 0;
   bool values_ = false;
+  bool is_raw_ = false;
   std::set<std::string> seen_;
 };
 

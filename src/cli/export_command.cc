@@ -23,9 +23,14 @@ class ExportCommand final : public Command {
     app->add_option("file", path_, "The file, such as dump.rdb")->required();
     server_.declare(*app);
     app->add_flag("--force", forces_, "The file may be there already: it is replaced");
+    app->add_option("--target", target_,
+                    "The reader: 'old' (Redis before 8.8, Valkey before 9.1) or 'new'. Needed only "
+                    "for streams with fields of certain lengths")
+        ->check(CLI::IsMember({"old", "new"}));
     app->footer(
         "Databases 0 to 15 and the libraries of functions, as Redis 7.0 writes them. Clients go\n"
-        "on meanwhile: each key is in the file as it was when its turn came.\n"
+        "on meanwhile: each key is in the file as it was when its turn came. The export fails\n"
+        "if it finds fewer keys than the server counts.\n"
         "Exit codes: 0 done, 1 failed, 2 wrong flags, 3 no server answered.\n"
         "Example: ostraka export dump.rdb --endpoint 10.0.0.1:6379");
     return app;
@@ -65,8 +70,12 @@ class ExportCommand final : public Command {
     OSTRAKA_ASSIGN(DumpFile file, DumpFile::make(path_));
     rdb::FileWriter writer([&file](base::ByteView bytes) { return file.write(bytes); });
     Progress progress;
-    const base::Result<CopiedKeys> copied = copy_keys(
-        client, writer, CopiedDatabases::first_sixteen, [&progress](const CopiedKeys& so_far) {
+    CopyOptions options{.purpose = CopyPurpose::export_file};
+    if (!target_.empty()) {
+      options.back_length = target_ == "new" ? rdb::BackLength::minimal : rdb::BackLength::padded;
+    }
+    const base::Result<CopiedKeys> copied =
+        copy_keys(client, writer, options, [&progress](const CopiedKeys& so_far) {
           if (progress.is_due()) {
             progress.show(fmt::format("{} keys", so_far.keys));
           }
@@ -80,6 +89,7 @@ class ExportCommand final : public Command {
   }
 
   std::string path_;
+  std::string target_;
   RedisFlags server_;
   bool forces_ = false;
 };

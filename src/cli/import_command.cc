@@ -1,56 +1,59 @@
-// import: the keys of a Redis, from its file or from itself, into a cluster.
+// import: the keys of a Redis, from its files or from itself, into a cluster.
 #include "cli/commands.h"
 #include "cli/internal/deadline_release.h"
-#include "cli/internal/dump_file.h"
-#include "cli/internal/dump_keys.h"
 #include "cli/internal/following.h"
+#include "cli/internal/import/aof_replay.h"
+#include "cli/internal/import/file_source.h"
+#include "cli/internal/import/redis_cluster.h"
+#include "cli/internal/import/server_source.h"
+#include "cli/internal/import/survey.h"
 #include "cli/internal/key_loader.h"
+#include "cli/internal/printable.h"
 #include "cli/internal/progress.h"
 #include "cli/internal/redis_flags.h"
 #include "cli/internal/redis_server.h"
 #include "cli/internal/refusals.h"
-#include "cli/internal/replication_source.h"
 #include "cli/internal/tls_flags.h"
+#include "cli/numbers.h"
 #include "rdb/file.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <initializer_list>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 namespace ostraka::cli {
 
 namespace {
 
-constexpr HeldDeadlines kAllKindsHeld = {.of_keys = true, .of_fields = true};
-
-// What a dump has in it.
-struct Survey {
-  std::uint64_t keys = 0;
-  std::uint64_t expired = 0;
-  std::uint64_t libraries = 0;
-  std::set<std::uint64_t> databases;
-  std::uint64_t database_of_commands = 0;
-};
-
 class ImportCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand("import", "Copy the keys of a Redis into the cluster");
-    CLI::Option* source = app->add_option(
-        "source", source_, "A file dump.rdb, or redis[s]://[[USER]:PASSWORD@]HOST:PORT");
+    CLI::Option* source = app->add_option("source", source_,
+                                          "An RDB file, an append-only file or its folder, or "
+                                          "redis[s]://[[USER]:PASSWORD@]HOST:PORT");
     target_.declare(*app);
     source_tls_.declare(*app);
+    app->add_option("--db", databases_.only,
+                    "Write database 0 of the source into this database or keyspace number")
+        ->check(zero_or_more());
     app->add_flag("--replace", replaces_,
                   "Databases may have keys already: those of the same name are replaced");
     app->add_flag("--follow", follows_,
                   "Go on behind a running Redis with all that it writes, until Ctrl-C");
+    app->add_flag("--one-node", takes_one_node_,
+                  "Of a Redis Cluster, import only the named server instead of all masters");
     app->add_flag("--finish", finishes_,
                   "Without a source: release the deadlines that a broken-off --follow held back")
         ->excludes(source);
@@ -60,9 +63,11 @@ class ImportCommand final : public Command {
         "The source is read to its end before anything is written. A running Redis gives its keys\n"
         "as they are at one moment when it takes replicas from this user, else each as it is when\n"
         "its turn comes. Its password may stand in OSTRAKA_SOURCE_PASSWORD instead.\n"
-        "With --follow only the source lets keys expire, until the command has ended.\n"
+        "With --follow only the source lets keys expire, until the command has ended. Keep the\n"
+        "source running until then: its replication offset proves that no write is missing.\n"
         "Exit codes: 0 done, 1 not or not all, 2 wrong flags or input, 3 no server answered.\n"
         "Examples:\n  ostraka import /var/lib/redis/dump.rdb\n"
+        "  ostraka import /var/lib/redis/appendonlydir\n"
         "  ostraka import redis://10.0.0.7:6379 --endpoint 10.0.0.1:6379 --follow");
     return app;
   }
@@ -74,70 +79,89 @@ class ImportCommand final : public Command {
     if (finishes_) {
       RedisClient client;
       const int code = target_.connect(client);
-      return code == kExitOk ? release(kAllKindsHeld) : code;
+      return code == kExitOk ? release(held_deadlines(/*of_all_kinds=*/true)) : code;
     }
     if (source_.empty()) {
-      complain("source is required: a file dump.rdb, or redis://HOST:PORT");
+      complain("source is required: a file dump.rdb, an append-only file, or redis://HOST:PORT");
       return kExitUsage;
     }
-    DumpFile file;
-    if (const int code = open(file); code != kExitOk) {
+    if (const int code = source_.contains("://") ? fetch() : open_files(); code != kExitOk) {
       return code;
     }
-    const auto dump = file.map();
-    if (!dump.has_value()) {
-      complain(dump.error().context);
+    auto survey = survey_source(parts_, databases_);
+    if (!survey.has_value()) {
+      complain(printable(survey.error().context) + "; nothing was written");
       return kExitUsage;
     }
-    Survey survey;
-    if (const base::Status checked = check(*dump, survey); !checked.has_value()) {
-      complain(fmt::format("{}: {}; nothing was written", source_, checked.error().context));
-      return kExitUsage;
-    }
-    if (const int code = look_at_target(survey); code != kExitOk) {
+    survey_ = *std::move(survey);
+    if (const int code = look_at_target(); code != kExitOk) {
       return code;
     }
-    bool lacks_some = false;
-    const int code = follows_ ? load_and_follow(*dump, survey, lacks_some)
-                              : load(*dump, survey, nullptr, lacks_some);
-    return code == kExitOk && lacks_some ? kExitFailed : code;
+    for (const std::string& omission : survey_.omissions) {
+      complain("warning: " + omission);
+    }
+    const int code = applies_commands() ? load_and_apply() : load(nullptr);
+    return code == kExitOk && lacks_some_ ? kExitFailed : code;
   }
 
  private:
+  // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
+  [[nodiscard]] bool applies_commands() const { return follows_ || survey_.commands > 0; }
+
+  [[nodiscard]] HeldDeadlines held_deadlines(bool of_all_kinds) const {
+    return {.of_keys = of_all_kinds, .of_fields = of_all_kinds, .databases = databases_};
+  }
+
+  [[nodiscard]] std::set<std::uint64_t> written_databases() const {
+    std::set<std::uint64_t> all = applies_commands() ? survey_.databases : survey_.live_databases;
+    all.insert(survey_.command_databases.begin(), survey_.command_databases.end());
+    return all;
+  }
+
   // However it ends, deadlines are released: they are then those that the source had where its
   // commands end, as on a replica that takes over.
-  int load_and_follow(base::ByteView dump, const Survey& survey, bool& lacks_some) {
+  int load_and_apply() {
     Following::catch_signals();
-    complain(std::string(kHowToRelease));
-    if (const base::Status told = announce_holding(target_.server()); !told.has_value()) {
+    complain(how_to_release(databases_));
+    if (const base::Status told = announce_holding(target_.server(), databases_);
+        !told.has_value()) {
       complain(told.error().context + "; nothing was written");
       return kExitFailed;
     }
-    HeldDeadlines held = finds_unfinished_ ? kAllKindsHeld : HeldDeadlines();
-    int code = load(dump, survey, &held, lacks_some);
+    HeldDeadlines held = held_deadlines(/*of_all_kinds=*/finds_unfinished_);
+    int code = load(&held);
     std::fflush(stdout);
     if (code == kExitOk) {
-      code = following_.run(target_.server(), source_, survey.database_of_commands, held);
+      code = follows_ ? follow(held)
+                      : replay_commands(parts_, target_.server(), written_databases(), held);
       std::fflush(stdout);
     }
     const int released = release(held);
     return code == kExitOk ? released : code;
   }
 
+  int follow(HeldDeadlines& held) {
+    const int code = following_.run(target_.server(), survey_.stream_databases, held);
+    return code == kExitOk ? check_slots_stayed() : code;
+  }
+
+  [[nodiscard]] int check_slots_stayed() const {
+    const base::Status same = confirm_topology(seed_, topology_);
+    if (!same.has_value()) {
+      complain(fmt::format("{}: {}", seed_.address, same.error().context));
+    }
+    return same.has_value() ? kExitOk : kExitFailed;
+  }
+
   int release(HeldDeadlines held) const {
     const auto released = release_deadlines(target_.server(), held);
     if (!released.has_value()) {
-      complain(fmt::format("{}; keys do not expire until 'ostraka import --finish' has run",
-                           released.error().context));
+      complain(fmt::format("{}; keys do not expire until {} has run", released.error().context,
+                           release_command(databases_)));
       return kExitFailed;
     }
     fmt::print("released: {} deadlines\n", *released);
     return kExitOk;
-  }
-
-  // A source that is followed may have renewed it since, and says so when it has not.
-  bool has_expired(const rdb::Piece& piece) const {
-    return !follows_ && piece.expires_ms.has_value() && *piece.expires_ms <= now_ms();
   }
 
   base::Result<RedisServer> source_server() const {
@@ -159,143 +183,115 @@ class ImportCommand final : public Command {
     return server;
   }
 
-  int open(DumpFile& file) {
-    if (source_.find("://") == std::string::npos) {
-      if (follows_) {
-        complain("--follow needs a running Redis: redis://HOST:PORT");
-        return kExitUsage;
-      }
-      auto opened = DumpFile::open(source_);
-      if (!opened.has_value()) {
-        complain(opened.error().context);
-        return kExitUsage;
-      }
-      file = *std::move(opened);
-      return kExitOk;
+  int open_files() {
+    if (follows_) {
+      complain("--follow needs a running Redis: redis://HOST:PORT");
+      return kExitUsage;
     }
+    auto parts = open_source_files(source_);
+    if (!parts.has_value()) {
+      complain(printable(parts.error().context));
+      return kExitUsage;
+    }
+    parts_ = *std::move(parts);
+    return kExitOk;
+  }
+
+  int fetch() {
     auto server = source_server();
     if (!server.has_value()) {
       complain(server.error().context);
       return kExitUsage;
     }
-    source_ = server->address;  // without the password
+    seed_ = *std::move(server);
     if (const char* const folder = std::getenv("TMPDIR"); spool_.empty()) {
       spool_ = folder != nullptr ? folder : "/tmp";
     }
-    auto made = DumpFile::make_temporary(spool_);
-    if (!made.has_value()) {
-      complain(made.error().context);
-      return kExitFailed;
-    }
-    file = *std::move(made);
-    const base::Status fetched = fetch(*server, file);
-    if (!fetched.has_value()) {
-      complain(fmt::format("{}: {}", source_, fetched.error().context));
+    if (const base::Status fetched = fetch_from_masters(); !fetched.has_value()) {
+      complain(fetched.error().context);
       return fetched.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
                                                                          : kExitFailed;
     }
-    return kExitOk;
+    return check_slots_stayed();
   }
 
-  base::Status fetch(const RedisServer& server, DumpFile& file) {
-    Progress progress;
-    const auto write = [&file](base::ByteView bytes) { return file.write(bytes); };
-    auto source = std::make_unique<ReplicationSource>();
-    const base::Status begun = source->begin(server);
-    if (begun.has_value()) {
-      OSTRAKA_TRY(source->receive(write, [&](std::uint64_t bytes, std::uint64_t of) {
-        if (progress.is_due()) {
-          progress.show(fmt::format("{} MB of {} MB received", bytes >> 20U, of >> 20U));
-        }
-      }));
-      return follows_ ? following_.begin(std::move(source), spool_) : base::Status();
+  base::Status fetch_from_masters() {
+    auto topology = takes_one_node_ ? SourceTopology{.servers = {seed_}, .slot_map = {}}
+                                    : discover_topology(seed_);
+    if (!topology.has_value()) {
+      return base::fail(topology.error().code, seed_.address + ": " + topology.error().context);
     }
-    if (begun.error().code != base::ErrorCode::unsupported) {
-      return begun;
+    topology_ = *std::move(topology);
+    if (topology_.servers.size() > 1) {
+      complain(fmt::format("{} belongs to a Redis Cluster: importing its {} masters", seed_.address,
+                           topology_.servers.size()));
     }
-    if (follows_) {
-      return base::fail(base::ErrorCode::unsupported,
-                        "it takes no replica, so it cannot be followed: " + begun.error().context);
-    }
-    complain(
-        fmt::format("{} does not take a replica ({}): its keys are read one by one, each as "
-                    "it is then",
-                    source_, begun.error().context));
-    OSTRAKA_ASSIGN(RedisClient client, server.connect(base::Duration::seconds(60)));
-    rdb::FileWriter writer(write);
-    OSTRAKA_TRY(
-        copy_keys(client, writer, CopiedDatabases::all, [&progress](const CopiedKeys& copied) {
-          if (progress.is_due()) {
-            progress.show(fmt::format("{} keys read", copied.keys));
-          }
-        }));
-    return writer.finish();
-  }
-
-  base::Status check(base::ByteView dump, Survey& survey) const {
-    Progress progress;
-    rdb::FileReader reader(dump, /*compares=*/true);
-    for (;;) {
-      OSTRAKA_ASSIGN(const auto piece, reader.next());
-      if (!piece.has_value()) {
-        survey.database_of_commands = reader.database_of_commands();
-        return {};
-      }
-      if (piece->kind == rdb::Piece::Kind::library) {
-        ++survey.libraries;
-      } else if (has_expired(*piece)) {
-        ++survey.expired;
-      } else {
-        ++survey.keys;
-        survey.databases.insert(piece->database);
-      }
-      if (progress.is_due()) {
-        progress.show(fmt::format("{} % checked", reader.offset() * 100 / dump.size()));
-      }
-    }
+    OSTRAKA_ASSIGN(parts_,
+                   fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr));
+    return {};
   }
 
   // Databases that are there and, unless --replace, have no key.
-  int look_at_target(const Survey& survey) {
+  int look_at_target() {
     RedisClient client;
     if (const int code = target_.connect(client); code != kExitOk) {
       return code;
     }
     client.set_limit(base::Duration::seconds(8));
-    const auto place = client.call({"EXISTS", kPlaceKey});
-    if (!place.has_value()) {
-      target_.complain(place.error());
-      return kExitUnreachable;
+    Reply reply;
+    if (const int code = ask_in(client, databases_.home(), {"EXISTS", kPlaceKey}, reply);
+        code != kExitOk) {
+      return code;
     }
-    finds_unfinished_ = place->is_error() || place->integer != 0;  // in doubt, look at all keys
-    if (place->integer != 0) {
-      complain(fmt::format("an earlier --follow has not ended: {}", kHowToRelease));
+    finds_unfinished_ = reply.is_error() || reply.integer != 0;  // in doubt, look at all keys
+    if (reply.integer != 0) {
+      complain(fmt::format("an earlier import has not ended: {}", how_to_release(databases_)));
     }
-    for (const std::uint64_t database : survey.databases) {
-      auto reply = client.call({"SELECT", std::to_string(database)});
-      if (reply.has_value() && !reply->is_error()) {
-        reply = client.call({"RANDOMKEY"});
+    for (const std::uint64_t database : written_databases()) {
+      if (const int code = ask_in(client, database, {"RANDOMKEY"}, reply); code != kExitOk) {
+        return code;
       }
-      if (!reply.has_value()) {
-        target_.complain(reply.error());
-        return kExitUnreachable;
+      if (reply.is_error()) {
+        return refuse_database(database, reply);
       }
-      if (reply->is_error()) {
-        complain(fmt::format("database {}: {}; nothing was written", database, reply->text));
-        return kExitFailed;
-      }
-      if (reply->kind != Reply::Kind::nil && !replaces_) {
-        complain(
-            fmt::format("database {} has keys already, such as '{}': with --replace those of "
-                        "the same name are replaced, and the others stay",
-                        database, reply->text));
+      // INCR or RPUSH would build on a key that is there, and FLUSHDB would delete the others.
+      if (reply.kind != Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
+        complain(fmt::format(
+            "database {} has keys already, such as '{}': {}", database, printable(reply.text),
+            survey_.commands > 0
+                ? "the commands of an append-only file need an empty database: empty it in the "
+                  "cluster, or run BGREWRITEAOF on the source first and use --replace"
+                : "with --replace those of the same name are replaced, and the others stay"));
         return kExitFailed;
       }
     }
     return kExitOk;
   }
 
-  int load(base::ByteView dump, const Survey& survey, HeldDeadlines* held, bool& lacks_some) const {
+  // `reply` may be an error.
+  int ask_in(RedisClient& client, std::uint64_t database,
+             std::initializer_list<std::string_view> words, Reply& reply) const {
+    auto answer = client.call({"SELECT", std::to_string(database)});
+    if (answer.has_value() && answer->is_error()) {
+      return refuse_database(database, *answer);
+    }
+    if (answer.has_value()) {
+      answer = client.call(words);
+    }
+    if (!answer.has_value()) {
+      target_.complain(answer.error());
+      return kExitUnreachable;
+    }
+    reply = *std::move(answer);
+    return kExitOk;
+  }
+
+  static int refuse_database(std::uint64_t database, const Reply& error) {
+    complain(fmt::format("database {}: {}; nothing was written", database, error.text));
+    return kExitFailed;
+  }
+
+  int load(HeldDeadlines* held) {
     Progress progress;
     Refusals refusals(progress);
     KeyLoader loader(
@@ -308,53 +304,73 @@ class ImportCommand final : public Command {
             progress.show("waiting for the cluster: " + problem);
           }
         });
-    rdb::FileReader reader(dump, /*compares=*/false);
-    std::uint64_t keys = 0;
     base::Status status;
-    while (status.has_value()) {
-      const auto piece = reader.next();
-      if (!piece.has_value() || !piece->has_value()) {
-        status = piece.has_value() ? loader.finish() : std::unexpected(piece.error());
-        break;
-      }
-      if (Following::is_end_asked_for()) {
-        status = base::fail(base::ErrorCode::cancelled, "asked to end");
-        break;
-      }
-      if (has_expired(**piece)) {
-        continue;
-      }
-      status = loader.add(**piece);
-      keys += (*piece)->kind == rdb::Piece::Kind::key ? 1 : 0;
-      if (progress.is_due()) {
-        progress.show(fmt::format("{} of {} keys, {} %", keys, survey.keys,
-                                  reader.offset() * 100 / dump.size()));
+    for (const SourcePart& part : parts_) {
+      if (status.has_value() && part.has_snapshot) {
+        status = load_snapshot(part.bytes, loader, progress);
       }
     }
+    status = status.has_value() ? loader.finish() : status;
     progress.end();
     if (!status.has_value()) {
-      complain(fmt::format("{} of {} keys were sent, then: {}; begin again with --replace", keys,
-                           survey.keys, status.error().context));
+      complain(fmt::format("{} of {} keys were sent, then: {}; {}", sent_, survey_.keys - expired_,
+                           status.error().context,
+                           survey_.commands > 0 ? "empty the target databases and begin again"
+                                                : "begin again with --replace"));
       return kExitFailed;
     }
     fmt::print("imported: {} keys, databases: {}, libraries of functions: {}, expired before: {}\n",
-               keys, survey.databases.size(), survey.libraries, survey.expired);
-    lacks_some = refusals.count() > 0;
-    if (lacks_some) {
+               sent_, written_databases().size(), survey_.libraries.size(), expired_);
+    lacks_some_ = refusals.count() > 0;
+    if (lacks_some_) {
       complain(fmt::format("{} of them were not taken", refusals.count()));
     }
     return kExitOk;
   }
 
+  base::Status load_snapshot(base::ByteView dump, KeyLoader& loader, Progress& progress) {
+    rdb::FileReader reader(dump, /*compares=*/false);
+    for (;;) {
+      OSTRAKA_ASSIGN(std::optional<rdb::Piece> piece, reader.next());
+      if (!piece.has_value()) {
+        return {};
+      }
+      if (Following::is_end_asked_for()) {
+        return base::fail(base::ErrorCode::cancelled, "asked to end");
+      }
+      if (!applies_commands() && has_expired(*piece)) {
+        ++expired_;
+        continue;
+      }
+      piece->database = databases_.only.value_or(piece->database);
+      OSTRAKA_TRY(loader.add(*piece));
+      sent_ += piece->kind == rdb::Piece::Kind::key ? 1 : 0;
+      if (progress.is_due()) {
+        progress.show(
+            fmt::format("{} of {} keys, {} %", sent_, survey_.keys - expired_,
+                        (sent_ + expired_) * 100 / std::max<std::uint64_t>(survey_.keys, 1)));
+      }
+    }
+  }
+
   std::string source_;
   SourceTlsFlags source_tls_;
   RedisFlags target_;
+  TargetDatabases databases_;
+  bool takes_one_node_ = false;
   bool replaces_ = false;
   bool follows_ = false;
   bool finishes_ = false;
   bool finds_unfinished_ = false;  // kPlaceKey, of an earlier run
   std::string spool_;
+  RedisServer seed_;  // the source, if it is a server
+  SourceTopology topology_;
+  SourceParts parts_;
+  Survey survey_;
   Following following_;
+  std::uint64_t sent_ = 0;
+  std::uint64_t expired_ = 0;
+  bool lacks_some_ = false;
 };
 
 }  // namespace

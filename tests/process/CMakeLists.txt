@@ -79,6 +79,17 @@ if(TEST process.expiry)
                     process.commit_wait process.transactions
                APPEND PROPERTY ENVIRONMENT "OSTRAKA_CLOCK_LIBRARY=$<TARGET_FILE:clock_shift>")
 endif()
+
+ostraka_process_test(endpoints)
+ostraka_process_test(restore_checks)
+ostraka_process_test(unreachable)
+# Stands for a name server that never answers.
+_ostraka_record_files(test tests/process stalled_resolver.cc)
+if(TEST process.unreachable)
+  add_library(stalled_resolver SHARED stalled_resolver.cc)
+  set_property(TEST process.unreachable APPEND
+               PROPERTY ENVIRONMENT "OSTRAKA_RESOLVER_LIBRARY=$<TARGET_FILE:stalled_resolver>")
+endif()
 ostraka_process_test(addresses)
 ostraka_process_test(operator)
 

@@ -19,6 +19,7 @@ import threading
 import differential
 import sample_dumps
 from harness import Cluster, skip, wait_until
+from relay import read_whole
 from resp_client import Connection, encode
 from transfer import FAR, begin, run
 
@@ -53,25 +54,36 @@ def dump_of(*keys):
 class Source:
     """Stands for a Redis whose commands come as late as the test wants."""
 
-    def __init__(self, dump):
+    def __init__(self, dump, first_bytes=None):
         self.listener = socket.create_server(("127.0.0.1", 0))
-        self.listener.settimeout(30)
         self.endpoint = f"127.0.0.1:{self.listener.getsockname()[1]}"
+        self.resync = b"+FULLRESYNC id 0\r\n$%d\r\n%s" % (len(dump), dump[:first_bytes])
+        self.offset = 0
         self.replica = None
-        threading.Thread(target=self.answer, args=(dump,), daemon=True).start()
+        threading.Thread(target=self.accept, daemon=True).start()
 
-    def answer(self, dump):
-        self.replica, _ = self.listener.accept()
-        self.replica.recv(1000)
-        self.replica.sendall(b"+FULLRESYNC id 0\r\n$%d\r\n%s" % (len(dump), dump))
+    def accept(self):
+        while True:
+            connection, _ = self.listener.accept()
+            threading.Thread(target=self.answer, args=(connection,), daemon=True).start()
+
+    def answer(self, connection):
+        with contextlib.suppress(OSError), connection.makefile("rb") as stream:
+            while (name := read_whole(stream)[1][0]) != b"PSYNC":
+                info = b"# Replication\r\nmaster_replid:id\r\nmaster_repl_offset:%d" % self.offset
+                connection.sendall(b"$%d\r\n%s\r\n" % (len(info), info) if name == b"INFO"
+                                   else b"-ERR unknown command\r\n")
+            connection.sendall(self.resync)
+            self.replica = connection
 
     def write(self, ours, *lines):
-        self.replica.sendall(b"".join(encode(line.split()) for line in (*lines, "SET last 1")))
+        commands = b"".join(encode(line.split()) for line in (*lines, "SET last 1"))
+        self.offset += len(commands)
+        wait_until(lambda: self.replica, 30, "the dump is sent").sendall(commands)
         wait_for_last(ours)
 
     def forget(self):
-        self.replica.close()
-        self.answer(b"")
+        wait_until(lambda: self.replica, 30, "the dump is sent").close()
 
 
 def wait_for_last(ours):
@@ -283,16 +295,13 @@ def progress_on_a_terminal(ours, endpoint):
         return shows(line)
 
     line = clear + b"1 MB of 2 MB received"
-    with socket.create_server(("127.0.0.1", 0)) as listener, begin(
-            "import", f"redis://127.0.0.1:{listener.getsockname()[1]}", "--endpoint", endpoint,
-            stdout=subprocess.PIPE, stderr=terminal) as importing:
-        listener.settimeout(30)
-        with listener.accept()[0] as replica:
-            replica.recv(1000)
-            replica.sendall(b"+FULLRESYNC id 0\r\n$%d\r\n%s" % (len(dump), dump[:sent]))
-            wait_until(shows_after_a_byte, 30, "it shows how much has come")
-            replica.sendall(dump[sent:])
-            assert importing.wait(60) == 0
+    source = Source(dump, first_bytes=sent)
+    with begin("import", f"redis://{source.endpoint}", "--endpoint", endpoint,
+               stdout=subprocess.PIPE, stderr=terminal) as importing:
+        replica = wait_until(lambda: source.replica, 30, "the first half is sent")
+        wait_until(shows_after_a_byte, 30, "it shows how much has come")
+        replica.sendall(dump[sent:])
+        assert importing.wait(60) == 0
         assert b"received" not in importing.stdout.read()
     wait_until(lambda: shows(line + clear), 30, "the line is wiped")
     os.close(screen)
@@ -312,14 +321,16 @@ CASES = (renewed_deadlines, lost_source, killed_import, database_of_a_replica,
          read_database_that_is_not_here, source_that_takes_no_replica, functions)
 
 
-def main():
+def run_cases(cases, names):
+    """Runs the named cases, or all of them, against one node."""
+    assert set(names) <= {case.__name__ for case in cases}, names
     with Cluster(1) as cluster:
         cluster.start_all()
         endpoint = f"127.0.0.1:{cluster.wait_for_leader().redis}"
         ours = Connection(endpoint)
         wait_until(lambda: ours.ask("HLEN", "none").kind == ":", 30, "it has hashes")
-        for case in CASES:
-            if case.__name__ in sys.argv[1:] or len(sys.argv) == 1:
+        for case in cases:
+            if case.__name__ in names or not names:
                 ours.ask("FLUSHALL")
                 ours.ask("SELECT", 0)
                 case(ours, endpoint)
@@ -328,4 +339,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    run_cases(CASES, sys.argv[1:])

@@ -217,7 +217,8 @@ def bring_back(endpoint, redis, folder):
 
 def main():
     with tempfile.TemporaryDirectory() as folder:
-        redis_server = differential.start_redis("--dir", folder, "--enable-debug-command", "yes")
+        redis_server = differential.start_redis("--dir", folder, "--enable-debug-command", "yes",
+                                                "--repl-diskless-sync-delay", "0")
         if redis_server is None:
             skip("redis-server is not installed")
         try:

@@ -15,7 +15,13 @@ constexpr std::int64_t kBulkMax = 512LL << 20;  // proto-max-bulk-len
 class RedisCodec final : public Codec {
  public:
   explicit RedisCodec(const LoadOptions& options) : tells_values_(options.measures_age) {
-    if (!options.password.empty()) {
+    if (!options.user.empty()) {
+      greeting_ += "*3\r\n";
+      append_bulk(greeting_, "AUTH");
+      append_bulk(greeting_, options.user);
+      append_bulk(greeting_, options.password);
+      if_refused_.push_back({base::ErrorCode::permission_denied, "AUTH"});
+    } else if (!options.password.empty()) {
       add_greeting("AUTH", options.password, {base::ErrorCode::permission_denied, "AUTH"});
     }
     if (options.database != 0) {

@@ -2,6 +2,7 @@
 
 #include "cli/commands.h"
 #include "cli/internal/password_flags.h"
+#include "cli/internal/printable.h"
 
 #include <fmt/format.h>
 
@@ -18,28 +19,127 @@ using Json = nlohmann::ordered_json;
 const base::Duration kAdminLimit = base::Duration::seconds(15);
 const EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
 
-// Labels are users' text, and a terminal would act on control characters. Other UTF-8 stays.
-std::string escape_controls(std::string_view text) {
-  std::string shown;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const auto byte = static_cast<unsigned char>(text[i]);
-    const auto next = static_cast<unsigned char>(i + 1 < text.size() ? text[i + 1] : '\0');
-    if (byte == 0xc2 && next >= 0x80 && next < 0xa0) {  // U+0080 to U+009F
-      shown += fmt::format("\\x{:02x}\\x{:02x}", byte, next);
-      ++i;
-    } else if (byte < 0x20 || byte == 0x7f) {
-      shown += fmt::format("\\x{:02x}", byte);
-    } else {
-      shown.push_back(text[i]);
+// One request to one node.
+class NodeRequest {
+ public:
+  NodeRequest(std::string address, HttpCall call)
+      : address_(std::move(address)), call_(std::move(call)) {}
+
+  Answer run() {
+    // A change may take its time, so it is asked first whether anybody is there.
+    const bool reads = call_.method == "GET";
+    if (!reads) {
+      if (const auto alive = get("/health"); !alive.has_value()) {
+        may_try_next_ = true;
+        return {.code = kExitUnreachable, .complaint = complaint(alive.error())};
+      }
     }
+    const auto answer = http_call(address_, call_, reads ? kSilenceMax : kAdminLimit);
+    if (answer.has_value()) {
+      Answer judged = judge(*answer);
+      may_try_next_ = reads && judged.code != kExitOk && judged.code != kExitFailed;
+      return judged;
+    }
+    const base::ErrorCode code = answer.error().code;
+    const bool unsent =
+        code == base::ErrorCode::connection_refused || code == base::ErrorCode::invalid_argument ||
+        code == base::ErrorCode::malformed || code == base::ErrorCode::unauthenticated;
+    may_try_next_ = unsent || reads;
+    // The node may be alive and waiting for a leader that is not.
+    const std::string quorum = code == base::ErrorCode::deadline_exceeded && call_.path != "/status"
+                                   ? lost_quorum()
+                                   : std::string();
+    return {
+        .code = may_try_next_ ? kExitUnreachable : kExitUnknown,
+        .complaint = quorum.empty() ? complaint(answer.error()) : "no answer in time; " + quorum};
   }
-  return shown;
-}
+
+  // After run(): it failed, and sending it to another node cannot apply a change twice.
+  [[nodiscard]] bool may_try_next() const { return may_try_next_; }
+
+ private:
+  [[nodiscard]] base::Result<HttpAnswer> get(const char* path) const {
+    return http_call(address_, {.path = path, .tls = call_.tls}, kSilenceMax);
+  }
+
+  [[nodiscard]] std::string complaint(const base::Error& error) const {
+    EndpointFlag flag = kHttpFlag;
+    flag.uses_tls = call_.tls != nullptr;
+    return complaint_about(address_, error, flag);
+  }
+
+  [[nodiscard]] Answer judge(const HttpAnswer& answer) const {
+    Json json = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
+    if (!json.is_object()) {
+      return {.code = kExitFailed, .complaint = complaint({base::ErrorCode::malformed, {}})};
+    }
+    if (answer.status == 200) {
+      return {.code = kExitOk, .json = std::move(json)};
+    }
+    const std::string error = cell(json, "error");
+    std::string text = answer.status == 401 ? password_complaint(address_, !call_.password.empty(),
+                                                                 "--password-file")
+                                            : cell(json, "text");
+    const bool unknown =
+        error == "unknown_outcome" || error == "deadline_exceeded" || error == "connection_closed";
+    const bool unreachable =
+        error == "no_leader" || error == "no_quorum" || error == "connection_refused";
+    if (unknown || unreachable || error == "not_leader") {
+      const std::string quorum = lost_quorum();
+      text += quorum.empty() ? "" : "; " + quorum;
+    }
+    return {.code = unreachable ? kExitUnreachable
+                    : unknown   ? kExitUnknown
+                                : kExitFailed,
+            .json = std::move(json),
+            .complaint = std::move(text)};
+  }
+
+  // Empty unless the node says that it reaches no majority of the voters.
+  [[nodiscard]] std::string lost_quorum() const {
+    const auto answer = get("/status");
+    const Json status = Json::parse(answer.has_value() ? answer->body : "", nullptr,
+                                    /*allow_exceptions=*/false);
+    if (!status.is_object()) {
+      return {};
+    }
+    std::size_t voters = 0;
+    std::vector<std::string> absent;
+    for (const Json& node : status.value("nodes", Json::array())) {
+      if (cell(node, "voter") == "yes") {
+        ++voters;
+        if (cell(node, "reachable") != "yes") {
+          absent.push_back(cell(node, "name"));
+        }
+      }
+    }
+    if (absent.empty() || 2 * absent.size() < voters) {
+      return {};
+    }
+    return fmt::format(
+        "the cluster has no quorum: {} reaches only {} of {} voters. Start or reconnect {}; if "
+        "they are lost for good, see 'ostraka recover --help'",
+        address_, voters - absent.size(), voters, fmt::join(absent, ", "));
+  }
+
+  std::string address_;
+  HttpCall call_;
+  bool may_try_next_ = false;
+};
 
 }  // namespace
 
+std::string password_complaint(const std::string& address, bool was_given, const char* flag) {
+  return fmt::format(
+      "{} {}: give the node's --requirepass password with {} (the HTTP port has no ACL users)",
+      address, was_given ? "refused the password" : "needs a password", flag);
+}
+
 void AdminEndpoint::declare(CLI::App& app) {
-  app.add_option("--endpoint", address, "HTTP address of any node (127.0.0.1:8379)");
+  app.add_option("--endpoint", address,
+                 "HTTP address or URL of any node, or a list (or OSTRAKA_ENDPOINT; 127.0.0.1:8379)")
+      ->envname("OSTRAKA_ENDPOINT");
+  add_user_flag(app, user);
   add_password_flags(app, password);
   tls.declare(app);
   app.add_flag("--json", json, "Print JSON");
@@ -78,57 +178,31 @@ std::string cell(const Json& row, const char* key) {
 }
 
 Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call) {
-  call.password = endpoint.password;
-  const auto credentials = endpoint.tls.load();
-  if (!credentials.has_value()) {
-    return {.code = kExitUsage, .complaint = credentials.error().context};
+  const auto listed = parse_endpoints(endpoint.address, PortKind::http, "--endpoint");
+  if (!listed.has_value()) {
+    return {.code = kExitUsage, .complaint = listed.error().context};
   }
-  call.tls = credentials->get();
-  // A change may take its time, so it is asked first whether anybody is there.
-  const bool reads = call.method == "GET";
-  if (!reads) {
-    if (const auto alive =
-            http_call(endpoint.address, {.path = "/health", .tls = call.tls}, kSilenceMax);
-        !alive.has_value()) {
-      return {.code = kExitUnreachable,
-              .complaint = complaint_about(endpoint.address, alive.error(), kHttpFlag)};
+  Answer answer;
+  std::string complaints;
+  for (const ListedEndpoint& each : *listed) {
+    const auto credentials = endpoint.tls.load_for(each);
+    if (!credentials.has_value()) {
+      return {.code = kExitUsage, .complaint = credentials.error().context};
     }
+    call.tls = credentials->get();
+    call.password = each.password.empty() ? endpoint.password : each.password;
+    NodeRequest request(each.address, call);
+    answer = request.run();
+    if (!request.may_try_next()) {
+      return answer;
+    }
+    complaints += (complaints.empty() ? "" : "; ") + answer.complaint;
   }
-  const base::Result<HttpAnswer> answer =
-      http_call(endpoint.address, call, reads ? kSilenceMax : kAdminLimit);
-  if (!answer.has_value()) {
-    const base::ErrorCode code = answer.error().code;
-    const bool unsent =
-        code == base::ErrorCode::connection_refused || code == base::ErrorCode::invalid_argument ||
-        code == base::ErrorCode::malformed || code == base::ErrorCode::unauthenticated;
-    return {.code = unsent || reads ? kExitUnreachable : kExitUnknown,
-            .complaint = complaint_about(endpoint.address, answer.error(), kHttpFlag)};
-  }
-  Json json = Json::parse(answer->body, nullptr, /*allow_exceptions=*/false);
-  if (!json.is_object()) {
-    return {.code = kExitFailed,
-            .complaint =
-                complaint_about(endpoint.address, {base::ErrorCode::malformed, {}}, kHttpFlag)};
-  }
-  if (answer->status == 200) {
-    return {.code = kExitOk, .json = std::move(json)};
-  }
-  const std::string code = cell(json, "error");
-  std::string text = cell(json, "text");
-  if (code == "no_leader" || code == "no_quorum" || code == "connection_refused") {
-    return {.code = kExitUnreachable, .json = std::move(json), .complaint = std::move(text)};
-  }
-  const bool unknown =
-      code == "unknown_outcome" || code == "deadline_exceeded" || code == "connection_closed";
-  return {.code = unknown ? kExitUnknown : kExitFailed,
-          .json = std::move(json),
-          .complaint = std::move(text)};
+  answer.complaint = std::move(complaints);
+  return answer;
 }
 
 int ask(const AdminEndpoint& endpoint, HttpCall call, Json& out) {
-  if (!is_endpoint(endpoint.address, kHttpFlag)) {
-    return kExitUsage;
-  }
   Answer answer = ask_quietly(endpoint, std::move(call));
   if (answer.code != kExitOk) {
     complain(answer.complaint);
@@ -142,7 +216,7 @@ void print_table(const Json& rows, const std::vector<const char*>& columns) {
   for (const char* column : columns) {
     std::size_t width = std::string_view(column).size();
     for (const Json& row : rows) {
-      width = std::max(width, escape_controls(cell(row, column)).size());
+      width = std::max(width, printable(cell(row, column)).size());
     }
     widths.push_back(width);
   }
@@ -152,7 +226,7 @@ void print_table(const Json& rows, const std::vector<const char*>& columns) {
   fmt::print("\n");
   for (const Json& row : rows) {
     for (std::size_t i = 0; i < columns.size(); ++i) {
-      fmt::print("{:<{}}  ", escape_controls(cell(row, columns[i])), widths[i]);
+      fmt::print("{:<{}}  ", printable(cell(row, columns[i])), widths[i]);
     }
     fmt::print("\n");
   }

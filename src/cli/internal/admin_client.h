@@ -16,7 +16,8 @@
 namespace ostraka::cli {
 
 struct AdminEndpoint {
-  std::string address = "127.0.0.1:8379";
+  std::string address = "127.0.0.1:8379";  // as given: perhaps a list, or URLs
+  std::string user;                        // accepted so that one set of flags serves all commands
   std::string password;
   TlsFlags tls;
   bool json = false;
@@ -33,6 +34,10 @@ struct Answer {
 [[nodiscard]] Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call);
 // Prints the error and gives its exit code, or fills `out`.
 [[nodiscard]] int ask(const AdminEndpoint& endpoint, HttpCall call, nlohmann::ordered_json& out);
+
+// About a reply with status 401; `flag` is the one that gives the password.
+[[nodiscard]] std::string password_complaint(const std::string& address, bool was_given,
+                                             const char* flag);
 
 // Flags may hold any bytes; a body is UTF-8.
 [[nodiscard]] std::string to_body(const nlohmann::ordered_json& body);

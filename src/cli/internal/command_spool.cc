@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <chrono>
 #include <cstring>
 #include <utility>
 
@@ -51,22 +50,18 @@ base::Status CommandSpool::append(base::ByteView bytes) {
   }
   const std::scoped_lock lock(mutex_);
   written_ = at;
-  more_.notify_one();
   return {};
 }
 
 void CommandSpool::end(base::Error reason) {
   const std::scoped_lock lock(mutex_);
   ended_ = std::move(reason);
-  more_.notify_one();
 }
 
-base::Result<std::size_t> CommandSpool::read(std::string& out, base::Duration limit) {
+base::Result<std::size_t> CommandSpool::read(std::string& out) {
   std::uint64_t there = 0;
   {
-    std::unique_lock lock(mutex_);
-    more_.wait_for(lock, std::chrono::milliseconds(limit.as_milliseconds()),
-                   [this] { return written_ > read_ || ended_.has_value(); });
+    const std::scoped_lock lock(mutex_);
     there = written_ - read_;
     if (there == 0 && ended_.has_value()) {
       return std::unexpected(*ended_);

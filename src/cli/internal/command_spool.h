@@ -6,9 +6,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "base/time.h"
+#include "cli/internal/import/command_source.h"
 
-#include <condition_variable>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -17,29 +16,24 @@
 
 namespace ostraka::cli {
 
-class CommandSpool {
+class CommandSpool final : public CommandSource {
  public:
   // A file without a name in this folder. Errors: io_error.
   [[nodiscard]] static base::Result<std::unique_ptr<CommandSpool>> make(const std::string& folder);
   explicit CommandSpool(int fd) : fd_(fd) {}
-  ~CommandSpool();
-  CommandSpool(const CommandSpool&) = delete;
-  CommandSpool& operator=(const CommandSpool&) = delete;
+  ~CommandSpool() override;
 
   [[nodiscard]] base::Status append(base::ByteView bytes);
   // Nothing more comes.
   void end(base::Error reason);
 
-  // Appends the next bytes to `out`; none when none has come for so long. Errors: io_error, and the
-  // reason of end() behind the last byte.
-  [[nodiscard]] base::Result<std::size_t> read(std::string& out, base::Duration limit);
-  // Appended and not read.
-  [[nodiscard]] std::uint64_t left();
+  // Errors: io_error, and the reason given to end() after the last byte.
+  [[nodiscard]] base::Result<std::size_t> read(std::string& out) override;
+  [[nodiscard]] std::uint64_t left() override;
 
  private:
   int fd_;
   std::mutex mutex_;
-  std::condition_variable more_;
   std::uint64_t written_ = 0;
   std::uint64_t read_ = 0;
   std::uint64_t freed_ = 0;

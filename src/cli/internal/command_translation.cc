@@ -288,6 +288,23 @@ bool is_word(std::string_view word, std::string_view name) {
   return std::ranges::equal(word, name, {}, capital_of);
 }
 
+bool is_of_no_database(std::string_view name) {
+  return is_any_word(name, {"FLUSHALL", "FUNCTION", "PUBLISH", "SCRIPT", "SPUBLISH", "SWAPDB"});
+}
+
+std::vector<std::uint64_t> databases_named_by(std::span<const std::string_view> words) {
+  std::vector<std::uint64_t> databases;
+  for (std::size_t i = 1; i < words.size() && is_any_word(words[0], {"SWAPDB", "MOVE", "COPY"});
+       ++i) {
+    const bool is_database = is_word(words[0], "SWAPDB") || (is_word(words[0], "MOVE") && i == 2) ||
+                             (i > 3 && is_word(words[i - 1], "DB"));
+    if (const auto number = codec::parse_resp_unsigned(words[i]); is_database && number) {
+      databases.push_back(*number);
+    }
+  }
+  return databases;
+}
+
 Translation translate_command(CommandWords words, std::int64_t now_ms, HeldDeadlines& held) {
   return Translator(std::move(words), now_ms, held).run();
 }

@@ -9,6 +9,7 @@
 #include "cli/internal/held_deadlines.h"
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,12 @@ struct Translation {
 // `words` has a name at least. A time to live counts from `now_ms`.
 [[nodiscard]] Translation translate_command(CommandWords words, std::int64_t now_ms,
                                             HeldDeadlines& held);
+
+// Whether the command does the same whichever database is selected.
+[[nodiscard]] bool is_of_no_database(std::string_view name);
+// The databases in the arguments of SWAPDB, MOVE and COPY.
+[[nodiscard]] std::vector<std::uint64_t> databases_named_by(
+    std::span<const std::string_view> words);
 
 // `name` is in capitals, `word` in any case.
 [[nodiscard]] bool is_word(std::string_view word, std::string_view name);

@@ -218,23 +218,35 @@ class ReleaseWalk {
 
 }  // namespace
 
-std::string place_text(std::string_view place) {
-  return fmt::format("{} ({})", place, kHowToRelease);
+std::string release_command(const TargetDatabases& databases) {
+  return fmt::format("'ostraka import --finish{}'",
+                     databases.only ? fmt::format(" --db {}", *databases.only) : "");
 }
 
-base::Status announce_holding(const RedisServer& target) {
-  OSTRAKA_TRY(PatientClient(target, 0).ask_one({"SET", kPlaceKey, place_text("loading")}));
+std::string how_to_release(const TargetDatabases& databases) {
+  return "deadlines are held back until the import ends; if it is broken off, run " +
+         release_command(databases);
+}
+
+std::string place_text(std::string_view place, const TargetDatabases& databases) {
+  return fmt::format("{} ({})", place, how_to_release(databases));
+}
+
+base::Status announce_holding(const RedisServer& target, const TargetDatabases& databases) {
+  OSTRAKA_TRY(PatientClient(target, databases.home())
+                  .ask_one({"SET", kPlaceKey, place_text("loading", databases)}));
   return {};
 }
 
 base::Result<std::uint64_t> release_deadlines(const RedisServer& target, HeldDeadlines held) {
   ReleaseWalk walk(held.of_fields);
-  const std::uint64_t databases = held.of_keys || held.of_fields ? kFollowedDatabases : 0;
-  for (std::uint64_t database = 0; database < databases; ++database) {
+  const std::uint64_t home = held.databases.home();
+  for (std::uint64_t database = home;
+       (held.of_keys || held.of_fields) && held.databases.takes_commands(database); ++database) {
     PatientClient client(target, database);
     OSTRAKA_TRY(walk.walk(client));
   }
-  OSTRAKA_TRY(PatientClient(target, 0).ask_one({"DEL", kPlaceKey}));
+  OSTRAKA_TRY(PatientClient(target, home).ask_one({"DEL", kPlaceKey}));
   return walk.released();
 }
 

@@ -14,16 +14,16 @@
 
 namespace ostraka::cli {
 
-// In database 0.
+// In TargetDatabases::home().
 inline constexpr std::string_view kPlaceKey = "ostraka:import";
-inline constexpr std::string_view kHowToRelease =
-    "deadlines are held back until the import ends; if it is broken off, run "
-    "'ostraka import --finish'";
 
+[[nodiscard]] std::string release_command(const TargetDatabases& databases);
+[[nodiscard]] std::string how_to_release(const TargetDatabases& databases);
 // The value of kPlaceKey.
-[[nodiscard]] std::string place_text(std::string_view place);
+[[nodiscard]] std::string place_text(std::string_view place, const TargetDatabases& databases);
 
-[[nodiscard]] base::Status announce_holding(const RedisServer& target);
+[[nodiscard]] base::Status announce_holding(const RedisServer& target,
+                                            const TargetDatabases& databases);
 // Walks through all keys, with progress on standard error, and then removes kPlaceKey. What has
 // expired meanwhile goes. Gives the number of deadlines.
 [[nodiscard]] base::Result<std::uint64_t> release_deadlines(const RedisServer& target,

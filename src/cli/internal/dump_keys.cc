@@ -1,6 +1,7 @@
 #include "cli/internal/dump_keys.h"
 
 #include "cli/internal/large_value.h"
+#include "cli/internal/printable.h"
 #include "cli/internal/redis_server.h"
 #include "codec/resp_number.h"
 #include "rdb/encoding.h"
@@ -9,8 +10,10 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <limits>
+#include <map>
 #include <optional>
 #include <ranges>
 #include <set>
@@ -27,18 +30,36 @@ constexpr std::uint64_t kDatabases = 16;
 constexpr std::uint64_t kDatabasesTriedMax = 65'536;
 constexpr std::size_t kFooterBytes = 10;
 constexpr std::string_view kDeadline = "PEXPIRETIME";
+// DBSIZE walks over all keys before it answers.
+const base::Duration kCountAnswerMax = base::Duration::seconds(600);
+const base::Duration kCopyAnswerMax = base::Duration::seconds(30);
+constexpr int kRecountsMax = 3;
+
+using Keys = std::vector<std::string_view>;
+
+struct Recount {
+  std::uint64_t counted = 0;
+  std::uint64_t listed = 0;
+  std::vector<Keys> unwritten;  // in pages
+};
+
+struct Listed {
+  int walk = 0;  // the last one that returned the key
+  bool is_written = false;
+};
 
 class Copier {
  public:
-  Copier(RedisClient& client, rdb::FileWriter& writer, const OnCopied& on_copied)
-      : client_(client), writer_(writer), on_copied_(on_copied) {}
+  Copier(RedisClient& client, rdb::FileWriter& writer, const CopyOptions& options,
+         const OnCopied& on_copied)
+      : client_(client), writer_(writer), options_(options), on_copied_(on_copied) {}
 
-  base::Result<CopiedKeys> run(CopiedDatabases databases) {
+  base::Result<CopiedKeys> run() {
     OSTRAKA_TRY(copy_libraries());
     OSTRAKA_ASSIGN(const Reply deadline, client_.call({kDeadline, ""}));
     tells_deadlines_ = !deadline.is_error();
     std::optional<std::set<std::uint64_t>> listed = std::set<std::uint64_t>();
-    if (databases == CopiedDatabases::all) {
+    if (!is_export()) {
       OSTRAKA_ASSIGN(listed, databases_with_keys());
     }
     OSTRAKA_ASSIGN(const std::uint64_t copied,
@@ -57,6 +78,8 @@ class Copier {
   }
 
  private:
+  [[nodiscard]] bool is_export() const { return options_.purpose == CopyPurpose::export_file; }
+
   // From lines such as "db20:keys=1,expires=0". Nothing: it does not tell.
   base::Result<std::optional<std::set<std::uint64_t>>> databases_with_keys() {
     OSTRAKA_ASSIGN(const Reply info, client_.call({"INFO", "keyspace"}));
@@ -80,11 +103,16 @@ class Copier {
   base::Result<std::uint64_t> copy_first(std::uint64_t databases) {
     for (std::uint64_t database = 0; database < databases; ++database) {
       OSTRAKA_ASSIGN(const Reply selected, client_.call({"SELECT", std::to_string(database)}));
-      if (selected.is_error() && database > 0) {
+      // Any other refusal would leave the remaining databases out.
+      const bool is_absent = selected.text.contains("out of range") ||
+                             selected.text.contains("cluster mode") ||
+                             (!is_export() && !is_passing(selected.text));
+      if (selected.is_error() && database > 0 && is_absent) {
         return database;
       }
       if (selected.is_error()) {
-        return base::fail(base::ErrorCode::invalid_argument, selected.text);
+        return base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("database {}: {}", database, selected.text));
       }
       OSTRAKA_TRY(copy_database(database));
     }
@@ -114,7 +142,20 @@ class Copier {
   }
 
   base::Status copy_database(std::uint64_t database) {
-    std::set<std::string> seen;  // a walk may give a key twice, and a file must not
+    listed_.clear();
+    written_ = 0;
+    OSTRAKA_TRY(walk([&](const Keys& keys) { return copy_page(database, keys); }));
+    if (!is_export()) {
+      return {};  // the DBSIZE of Redis includes keys that have expired
+    }
+    OSTRAKA_ASSIGN(const std::uint64_t size, count_keys());
+    return size == written_ ? base::Status() : recount(database);
+  }
+
+  // Passes on the keys that are not written yet, page by page. Returns the number of all keys.
+  base::Result<std::uint64_t> walk(const std::function<base::Status(const Keys&)>& on_page) {
+    ++walk_;
+    std::uint64_t count = 0;
     std::string cursor = "0";
     do {
       OSTRAKA_ASSIGN(const Reply page, ask(client_, {"SCAN", cursor, "COUNT", "500"}));
@@ -122,19 +163,69 @@ class Copier {
         return base::fail(base::ErrorCode::malformed, "the answer to SCAN");
       }
       cursor = page.items[0].text;
-      std::vector<std::string_view> keys;
-      for (const Reply& key : page.items[1].items) {
-        if (seen.insert(key.text).second) {
-          keys.push_back(key.text);
+      Keys keys;
+      for (const Reply& item : page.items[1].items) {
+        auto& [key, state] = *listed_.try_emplace(item.text).first;
+        const bool is_repeated = std::exchange(state.walk, walk_) == walk_;
+        count += is_repeated ? 0 : 1;
+        if (!is_repeated && !state.is_written) {
+          keys.push_back(key);
         }
       }
-      OSTRAKA_TRY(copy_page(database, keys));
+      OSTRAKA_TRY(on_page(keys));
       on_copied_(copied_);
     } while (cursor != "0");
+    return count;
+  }
+
+  base::Result<std::uint64_t> count_keys() {
+    client_.set_limit(kCountAnswerMax);
+    OSTRAKA_ASSIGN(const Reply size, ask(client_, {"DBSIZE"}));
+    client_.set_limit(kCopyAnswerMax);
+    return static_cast<std::uint64_t>(size.integer);
+  }
+
+  // Either clients have written meanwhile or the walk was short. A snapshot tells which: SCAN and
+  // DBSIZE must agree there. It lasts a minute at most, so it only lists keys, and those that the
+  // file lacks are read afterwards. If the server has no snapshot for this user, or it expires, the
+  // list must reach the smaller of the counts before and after it.
+  base::Status recount(std::uint64_t database) {
+    OSTRAKA_ASSIGN(const Reply begun, client_.call({"OSTRAKA.BEGIN", "SNAPSHOT", "READONLY"}));
+    base::Result<Recount> found = base::fail(base::ErrorCode::unsupported);
+    if (begun.is_ok()) {
+      found = list_again();
+    }
+    // A refused OSTRAKA.BEGIN leaves a failed transaction open, too.
+    OSTRAKA_TRY(client_.call({"OSTRAKA.ROLLBACK"}));
+    const int attempts = found.has_value() ? 0 : kRecountsMax;
+    for (int i = 0; i < attempts && (!found.has_value() || found->listed < found->counted); ++i) {
+      OSTRAKA_ASSIGN(found, list_again());
+    }
+    if (found->listed < found->counted) {
+      return base::fail(base::ErrorCode::corruption,
+                        fmt::format("database {} has {} keys by DBSIZE, but SCAN returned only {}: "
+                                    "check the log of the node, and export through another one",
+                                    database, found->counted, found->listed));
+    }
+    for (const Keys& keys : found->unwritten) {
+      OSTRAKA_TRY(copy_page(database, keys));
+    }
     return {};
   }
 
-  base::Status copy_page(std::uint64_t database, const std::vector<std::string_view>& keys) {
+  base::Result<Recount> list_again() {
+    Recount found;
+    OSTRAKA_ASSIGN(const std::uint64_t before, count_keys());
+    OSTRAKA_ASSIGN(found.listed, walk([&found](const Keys& keys) {
+                     found.unwritten.push_back(keys);
+                     return base::Status();
+                   }));
+    OSTRAKA_ASSIGN(const std::uint64_t after, count_keys());
+    found.counted = std::min(before, after);
+    return found;
+  }
+
+  base::Status copy_page(std::uint64_t database, const Keys& keys) {
     std::string requests;
     for (const std::string_view key : keys) {
       append_request(requests,
@@ -147,6 +238,10 @@ class Copier {
       OSTRAKA_ASSIGN(const Reply left, client_.receive());
       OSTRAKA_ASSIGN(const Reply dump, client_.receive());
       const std::optional<std::int64_t> expires_ms = deadline(left);
+      if (left.is_error()) {  // the key would lose its TTL
+        return base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("the TTL of key '{}': {}", printable(key), left.text));
+      }
       if (dump.is_error() && dump.text.starts_with(kTooLarge)) {
         large.emplace_back(key, expires_ms);
       } else if (dump.is_error()) {
@@ -195,18 +290,40 @@ class Copier {
   base::Status write(std::uint64_t database, std::string_view key,
                      std::optional<std::int64_t> expires_ms, base::ByteView value) {
     const auto form = static_cast<std::uint8_t>(value.front());
+    std::optional<std::string> recoded;
+    if (is_export() && rdb::type_of(form) == codec::DataType::stream) {
+      recoded = rdb::recode_stream(value.substr(1),
+                                   options_.back_length.value_or(rdb::BackLength::padded));
+    }
+    if (recoded.has_value() && !options_.back_length.has_value()) {
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format(
+              "the stream '{}' has a field of a length that Redis 8.8 and Valkey 9.1 encode "
+              "differently from older servers, and each aborts on the other encoding: "
+              "choose the reader with --target old or --target new",
+              printable(key)));
+    }
     ++copied_.keys;
+    ++written_;
+    listed_.find(key)->second.is_written = true;
     copied_.timed_hashes += rdb::has_deadlines(form) ? 1 : 0;
-    return writer_.add_key({.database = database,
-                            .key = std::string(key),
-                            .expires_ms = expires_ms,
-                            .form = form,
-                            .value = value.substr(1)});
+    return writer_.add_key(
+        {.database = database,
+         .key = std::string(key),
+         .expires_ms = expires_ms,
+         .form = form,
+         .value = recoded.has_value() ? base::ByteView(*recoded) : value.substr(1)});
   }
 
   RedisClient& client_;
   rdb::FileWriter& writer_;
+  const CopyOptions& options_;
   const OnCopied& on_copied_;
+  // Of the current database. SCAN may return a key twice, and a file must not contain it twice.
+  std::map<std::string, Listed, std::less<>> listed_;
+  std::uint64_t written_ = 0;
+  int walk_ = 0;
   CopiedKeys copied_;
   bool tells_deadlines_ = false;
 };
@@ -214,8 +331,8 @@ class Copier {
 }  // namespace
 
 base::Result<CopiedKeys> copy_keys(RedisClient& client, rdb::FileWriter& writer,
-                                   CopiedDatabases databases, const OnCopied& on_copied) {
-  return Copier(client, writer, on_copied).run(databases);
+                                   const CopyOptions& options, const OnCopied& on_copied) {
+  return Copier(client, writer, options, on_copied).run();
 }
 
 }  // namespace ostraka::cli

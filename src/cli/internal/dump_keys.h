@@ -6,10 +6,12 @@
 
 #include "base/result.h"
 #include "cli/internal/redis_client.h"
+#include "rdb/back_length.h"
 #include "rdb/file.h"
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 namespace ostraka::cli {
 
@@ -21,12 +23,21 @@ struct CopiedKeys {
 
 using OnCopied = std::function<void(const CopiedKeys& so_far)>;
 
-enum class CopiedDatabases : std::uint8_t { first_sixteen, all };
+enum class CopyPurpose : std::uint8_t {
+  export_file,    // databases 0 to 15, each checked against the server's own count
+  import_source,  // all databases
+};
+
+struct CopyOptions {
+  CopyPurpose purpose = CopyPurpose::export_file;
+  // What the reader of an export expects. Nothing: a value that depends on it is an error.
+  std::optional<rdb::BackLength> back_length = {};
+};
 
 // Errors: those of the client and of the writer; invalid_argument: a value or a database that the
-// server does not give, named.
+// server does not give, named; corruption: it lists fewer keys than it counts.
 [[nodiscard]] base::Result<CopiedKeys> copy_keys(RedisClient& client, rdb::FileWriter& writer,
-                                                 CopiedDatabases databases,
+                                                 const CopyOptions& options,
                                                  const OnCopied& on_copied);
 
 }  // namespace ostraka::cli

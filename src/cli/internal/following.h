@@ -1,6 +1,6 @@
-// `ostraka import --follow`: what the source writes while its dump is loaded, and from then on.
+// `ostraka import --follow`: what the sources write while their dumps are loaded, and from then on.
 //
-// Threads: its own receives; the rest is called by one.
+// Threads: each source has a thread that receives; one caller applies the commands of all.
 #pragma once
 
 #include "base/result.h"
@@ -10,7 +10,9 @@
 #include "cli/internal/replication_source.h"
 
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <span>
 #include <string>
 #include <thread>
 
@@ -23,21 +25,24 @@ class Following {
   Following(const Following&) = delete;
   Following& operator=(const Following&) = delete;
 
-  // Behind ReplicationSource::receive(). The folder gets what is received and not applied.
-  [[nodiscard]] base::Status begin(std::unique_ptr<ReplicationSource> source,
-                                   const std::string& folder);
+  // Call after ReplicationSource::receive(). The folder gets what is received and not yet applied.
+  [[nodiscard]] base::Status add(std::unique_ptr<ReplicationSource> source,
+                                 const std::string& folder);
   // From now on the first SIGINT or SIGTERM only asks for the end.
   static void catch_signals();
   [[nodiscard]] static bool is_end_asked_for();
-  // Applies it until then, and what had come by then; to `database` until the first SELECT. Gives
-  // the exit code.
-  [[nodiscard]] int run(const RedisServer& target, const std::string& name, std::uint64_t database,
+  // Applies commands until the end is asked for, then checks that none is missing. The stream of
+  // each source starts in its entry of `databases`. Returns the exit code.
+  [[nodiscard]] int run(const RedisServer& target, std::span<const std::uint64_t> databases,
                         HeldDeadlines& held);
 
  private:
-  std::unique_ptr<ReplicationSource> source_;
-  std::unique_ptr<CommandSpool> spool_;
-  std::jthread receiver_;
+  struct Link {
+    std::unique_ptr<ReplicationSource> source;
+    std::unique_ptr<CommandSpool> spool;
+    std::jthread receiver;  // last, so that it is joined before the members that it uses go
+  };
+  std::deque<Link> links_;
 };
 
 }  // namespace ostraka::cli

@@ -8,13 +8,12 @@
 // Threads: one.
 #pragma once
 
+#include "cli/internal/import/target_databases.h"
+
 #include <algorithm>
 #include <cstdint>
 
 namespace ostraka::cli {
-
-// Databases from this one on are cut into shards and cannot share a transaction with kPlaceKey.
-inline constexpr std::uint64_t kFollowedDatabases = 16;
 
 // Deadlines before the year 2286 are held, in the years 3554 to 3871: a span that ways to say
 // "never" (powers of two or ten, the year 9999) miss, and that HPEXPIREAT takes (below 2^46).
@@ -29,6 +28,7 @@ inline constexpr std::int64_t kHeldSpanMs = 10'000'000'000'000;
 struct HeldDeadlines {
   bool of_keys = false;
   bool of_fields = false;
+  TargetDatabases databases = {};  // deadlines are held in those that take commands
 
   [[nodiscard]] std::int64_t hold_key(std::int64_t ms) {
     of_keys = true;

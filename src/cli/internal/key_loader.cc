@@ -205,7 +205,7 @@ KeyLoader::KeyLoader(RedisServer server, HeldDeadlines* held, OnRefused on_refus
       on_waiting_(std::move(on_waiting)) {}
 
 bool KeyLoader::holds(const rdb::Piece& piece) const {
-  return held_ != nullptr && piece.database < kFollowedDatabases;
+  return held_ != nullptr && held_->databases.takes_commands(piece.database);
 }
 
 std::int64_t KeyLoader::field_deadline(const rdb::Piece& piece, std::int64_t ms) {

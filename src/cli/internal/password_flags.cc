@@ -5,17 +5,18 @@
 #include <cstdio>
 
 namespace ostraka::cli {
+namespace {
 
-void add_password_flags(CLI::App& app, std::string& password) {
-  app.add_option("--password", password,
-                 "Password of the cluster (or OSTRAKA_PASSWORD); other users can see it in the "
-                 "list of processes")
-      ->envname("OSTRAKA_PASSWORD");
+void add_secret(CLI::App& app, const std::string& flag, const std::string& variable,
+                const std::string& what, std::string& password) {
+  app.add_option("--" + flag, password,
+                 what + " (or " + variable + "); other users can see it in the list of processes")
+      ->envname(variable);
   // Declared behind it, so that its callback has the last word.
   app.add_option_function<std::string>(
-      "--password-file",
-      [&password](const std::string& path) {
-        const base::Result<std::string> read = server::read_password("password-file", path);
+      "--" + flag + "-file",
+      [&password, name = flag + "-file"](const std::string& path) {
+        const base::Result<std::string> read = server::read_password(name.c_str(), path);
         if (!read.has_value()) {
           throw CLI::ValidationError(read.error().context);
         }
@@ -27,6 +28,22 @@ void add_password_flags(CLI::App& app, std::string& password) {
         }
       },
       "File whose one line is the password");
+}
+
+}  // namespace
+
+void add_password_flags(CLI::App& app, std::string& password) {
+  add_secret(app, "password", "OSTRAKA_PASSWORD", "Password of the cluster", password);
+}
+
+void add_http_password_flags(CLI::App& app, std::string& password) {
+  add_secret(app, "http-password", "OSTRAKA_HTTP_PASSWORD",
+             "Password of the HTTP port, if it differs from --password", password);
+}
+
+void add_user_flag(CLI::App& app, std::string& user) {
+  app.add_option("--user", user, "ACL user at the Redis port (or OSTRAKA_USER); HTTP has no users")
+      ->envname("OSTRAKA_USER");
 }
 
 }  // namespace ostraka::cli

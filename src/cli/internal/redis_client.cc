@@ -39,12 +39,20 @@ base::Result<RedisClient> RedisClient::connect(const std::string& address,
   RedisClient client;
   OSTRAKA_ASSIGN(client.socket_, Socket::connect(address, limit, tls));
   if (!password.empty()) {
-    OSTRAKA_ASSIGN(const Reply reply, client.call({"AUTH", password}));
-    if (!reply.is_ok()) {
-      return base::fail(base::ErrorCode::unauthenticated, reply.text);
-    }
+    OSTRAKA_TRY(client.log_in({}, password));
   }
   return client;
+}
+
+base::Status RedisClient::log_in(std::string_view user, std::string_view password) {
+  OSTRAKA_ASSIGN(const Reply reply,
+                 user.empty() ? call({"AUTH", password}) : call({"AUTH", user, password}));
+  if (reply.is_ok()) {
+    return {};
+  }
+  return base::fail(
+      reply.is_connection_limit() ? base::ErrorCode::busy : base::ErrorCode::unauthenticated,
+      reply.text);
 }
 
 base::Result<Reply> RedisClient::call(std::initializer_list<std::string_view> words) {

@@ -25,6 +25,10 @@ struct Reply {
   std::vector<Reply> items;
 
   [[nodiscard]] bool is_error() const { return kind == Kind::error; }
+  // What a server sends, unasked, before it closes a connection that it has no room for.
+  [[nodiscard]] bool is_connection_limit() const {
+    return is_error() && text.starts_with("ERR max number of clients");
+  }
   [[nodiscard]] bool is_ok() const { return kind == Kind::text && text == "OK"; }
 };
 
@@ -37,6 +41,8 @@ class RedisClient {
                                                          const std::string& password,
                                                          base::Duration limit,
                                                          const tls::Credentials* tls = nullptr);
+  // An empty `user` is the default one. Errors: unauthenticated; busy at the connection limit.
+  [[nodiscard]] base::Status log_in(std::string_view user, std::string_view password);
   // Of every later step.
   void set_limit(base::Duration limit) const { socket_.set_limit(limit); }
   [[nodiscard]] base::Result<Reply> call(std::initializer_list<std::string_view> words);

@@ -11,51 +11,84 @@
 namespace ostraka::cli {
 namespace {
 
-const EndpointFlag kFlag{.example = "127.0.0.1:6379", .kind = "Redis"};
+std::string complaint_of(const RedisServer& server, const base::Error& error) {
+  return complaint_about(
+      server.address, error,
+      {.example = "127.0.0.1:6379", .kind = "Redis", .uses_tls = server.tls != nullptr});
+}
+
+// Connects, and makes sure that a Redis server answers.
+base::Result<RedisClient> reach(const RedisServer& server) {
+  OSTRAKA_ASSIGN(RedisClient client, server.connect(kSilenceMax));
+  if (!server.password.empty() || !server.user.empty()) {
+    return client;
+  }
+  OSTRAKA_ASSIGN(const Reply alive, client.call({"PING"}));
+  if (alive.is_connection_limit()) {
+    return base::fail(base::ErrorCode::busy, alive.text);
+  }
+  if (alive.is_error() && alive.text.starts_with("NOAUTH")) {
+    return base::fail(base::ErrorCode::unauthenticated,
+                      alive.text + " Give --password-file, and --user for an ACL user");
+  }
+  return client;
+}
 
 }  // namespace
 
 void RedisFlags::declare(CLI::App& app) {
-  app.add_option("--endpoint", server_.address, "Redis address of any node (127.0.0.1:6379)");
-  add_password_flags(app, server_.password);
+  app.add_option(
+         "--endpoint", endpoints_,
+         "Redis address or URL of any node, or a list (or OSTRAKA_ENDPOINT; 127.0.0.1:6379)")
+      ->envname("OSTRAKA_ENDPOINT");
+  add_user_flag(app, user_);
+  add_password_flags(app, password_);
   tls_.declare(app);
 }
 
 int RedisFlags::load() {
-  if (!is_endpoint(server_.address, kFlag)) {
+  const auto endpoints = parse_endpoints(endpoints_, PortKind::redis, "--endpoint");
+  if (!endpoints.has_value()) {
+    cli::complain(endpoints.error().context);
     return kExitUsage;
   }
-  auto credentials = tls_.load();
-  if (!credentials.has_value()) {
-    cli::complain(credentials.error().context);
-    return kExitUsage;
+  candidates_.clear();
+  for (const ListedEndpoint& endpoint : *endpoints) {
+    auto credentials = tls_.load_for(endpoint);
+    if (!credentials.has_value()) {
+      cli::complain(credentials.error().context);
+      return kExitUsage;
+    }
+    candidates_.push_back({.address = endpoint.address,
+                           .user = endpoint.user.empty() ? user_ : endpoint.user,
+                           .password = endpoint.password.empty() ? password_ : endpoint.password,
+                           .tls = *std::move(credentials)});
   }
-  server_.tls = *std::move(credentials);
+  server_ = candidates_.front();
   return kExitOk;
 }
 
-int RedisFlags::connect(RedisClient& client) const {
-  auto connected = server_.connect(kSilenceMax);
-  if (connected.has_value() && server_.password.empty()) {
-    // Any answer will do, a refusal for want of a password, too.
-    if (const base::Result<Reply> alive = connected->call({"PING"}); !alive.has_value()) {
-      connected = std::unexpected(alive.error());
+int RedisFlags::connect(RedisClient& client) {
+  std::vector<std::string> complaints;
+  for (const RedisServer& candidate : candidates_) {
+    base::Result<RedisClient> connected = reach(candidate);
+    if (connected.has_value()) {
+      client = *std::move(connected);
+      server_ = candidate;
+      return kExitOk;
     }
+    if (connected.error().code == base::ErrorCode::unauthenticated) {
+      cli::complain(fmt::format("{}: {}", candidate.address, connected.error().context));
+      return kExitFailed;
+    }
+    complaints.push_back(complaint_of(candidate, connected.error()));
   }
-  if (connected.has_value()) {
-    client = *std::move(connected);
-    return kExitOk;
-  }
-  if (connected.error().code == base::ErrorCode::unauthenticated) {
-    cli::complain(fmt::format("{}: {}", server_.address, connected.error().context));
-    return kExitFailed;
-  }
-  complain(connected.error());
+  cli::complain(fmt::format("{}", fmt::join(complaints, "; ")));
   return kExitUnreachable;
 }
 
 void RedisFlags::complain(const base::Error& error) const {
-  complain_about(server_.address, error, kFlag);
+  cli::complain(complaint_of(server_, error));
 }
 
 }  // namespace ostraka::cli

@@ -1,4 +1,4 @@
-// How the tools that speak the Redis protocol reach a cluster: --endpoint, the password, TLS.
+// How the tools that speak the Redis protocol reach a cluster: --endpoint, credentials, TLS.
 //
 // Threads: one. Where something is wrong a line is printed, and the exit code returned.
 #pragma once
@@ -9,6 +9,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include <string>
+#include <vector>
+
 namespace ostraka::cli {
 
 class RedisFlags {
@@ -17,14 +20,20 @@ class RedisFlags {
   void declare(CLI::App& app);
   // What they say, before anything is done.
   [[nodiscard]] int load();
+  [[nodiscard]] const TlsFlags& tls() const { return tls_; }
+  // After connect(): the endpoint that answered.
   [[nodiscard]] const RedisServer& server() const { return server_; }
-  // Requires load(). The server has answered then.
-  [[nodiscard]] int connect(RedisClient& client) const;
+  // Requires load(). Tries the endpoints in order until one answers.
+  [[nodiscard]] int connect(RedisClient& client);
   // About a call that got no answer.
   void complain(const base::Error& error) const;
 
  private:
-  RedisServer server_{.address = "127.0.0.1:6379", .user = {}, .password = {}, .tls = nullptr};
+  std::string endpoints_ = "127.0.0.1:6379";
+  std::string user_;
+  std::string password_;
+  std::vector<RedisServer> candidates_;
+  RedisServer server_;
   TlsFlags tls_;
 };
 

@@ -15,10 +15,7 @@ base::Result<RedisClient> RedisServer::connect(base::Duration limit) const {
   OSTRAKA_ASSIGN(RedisClient client,
                  RedisClient::connect(address, user.empty() ? password : "", limit, tls.get()));
   if (!user.empty()) {
-    OSTRAKA_ASSIGN(const Reply reply, client.call({"AUTH", user, password}));
-    if (!reply.is_ok()) {
-      return base::fail(base::ErrorCode::unauthenticated, reply.text);
-    }
+    OSTRAKA_TRY(client.log_in(user, password));
   }
   return client;
 }

@@ -6,7 +6,10 @@
 #include "cli/internal/progress.h"
 
 #include <cstdint>
+#include <functional>
+#include <set>
 #include <string>
+#include <string_view>
 
 namespace ostraka::cli {
 
@@ -15,11 +18,14 @@ class Refusals {
   explicit Refusals(Progress& progress) : progress_(progress) {}
 
   void add(const std::string& what, const std::string& reason);
+  // Prints each different caveat once. It does not count as a refusal.
+  void warn(std::string_view caveat);
   [[nodiscard]] std::uint64_t count() const { return count_; }
 
  private:
   Progress& progress_;
   std::uint64_t count_ = 0;
+  std::set<std::string, std::less<>> caveats_;
 };
 
 }  // namespace ostraka::cli

@@ -1,7 +1,7 @@
 // A running Redis, asked for its dump as a replica asks: all keys as they are at one moment, and,
 // if wanted, what it writes from then on.
 //
-// Threads: one at a time.
+// Threads: one at a time, but any thread may call server() and contact().
 #pragma once
 
 #include "base/result.h"
@@ -11,15 +11,26 @@
 
 #include <cstdint>
 #include <functional>
+#include <mutex>
+#include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
+#include <string_view>
 
 namespace ostraka::cli {
 
 class ReplicationSource {
  public:
   using Write = std::function<base::Status(base::ByteView)>;
-  using OnReceived = std::function<void(std::uint64_t bytes, std::uint64_t of)>;
+  // A diskless transfer does not announce its size.
+  using OnReceived = std::function<void(std::uint64_t bytes, std::optional<std::uint64_t> of)>;
+  struct Contact {
+    std::string id;              // of the replication stream
+    std::uint64_t offset = 0;    // in that stream, up to which everything is in the spool
+    std::uint64_t received = 0;  // bytes since the dump
+    std::string problem;         // why the connection is lost; empty while it works
+  };
 
   // Errors: unsupported: it gives none to this user, or to nobody; else those of the connection.
   [[nodiscard]] base::Status begin(const RedisServer& server);
@@ -29,10 +40,18 @@ class ReplicationSource {
   // on where the other ended. Ends `spool` with the reason when that cannot be.
   void follow(const std::stop_token& stop, CommandSpool& spool);
 
+  [[nodiscard]] const RedisServer& server() const { return server_; }
+  [[nodiscard]] Contact contact() const;
+
  private:
+  [[nodiscard]] base::Result<std::string> exchange(std::span<const std::string_view> words);
+  [[nodiscard]] base::Status receive_until(const std::string& delimiter, const Write& write,
+                                           const OnReceived& on_received);
+  void publish(std::string problem);
   [[nodiscard]] base::Result<std::string> line();
   // Connects, and gives the answer to PSYNC.
-  [[nodiscard]] base::Result<std::string> ask_for(const std::string& id, const std::string& from);
+  [[nodiscard]] base::Result<std::string> ask_for(const std::string& id, const std::string& from,
+                                                  base::Duration limit);
   [[nodiscard]] base::Status resume(const std::stop_token& stop);
   [[nodiscard]] base::Status acknowledge();
 
@@ -41,6 +60,9 @@ class ReplicationSource {
   std::string in_;            // received, and not handed over
   std::string id_;            // of its stream
   std::uint64_t offset_ = 0;  // up to where that has come
+  std::uint64_t offset_of_dump_ = 0;
+  mutable std::mutex mutex_;
+  Contact contact_;  // guarded by mutex_
 };
 
 }  // namespace ostraka::cli

@@ -82,6 +82,7 @@ class Restore {
       databases.insert(keyspace.database);
     }
     OSTRAKA_ASSIGN(const Reply note, client_.call({kBackupCommand, "RESTORING"}));
+    has_note_ = !note.text.empty();
     const bool goes_on = read_note(note.text);
     for (const std::uint32_t database : databases) {
       if (!options_.wish.is_for_all() &&
@@ -136,8 +137,15 @@ class Restore {
     if (!with_keys_.empty()) {
       complain("going on with the restore that was broken off");
     }
+    // `status` shows the note. This one names no position, so it lets no later run skip a key.
+    if (!has_note_) {
+      OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
+    }
+    // All keyspaces first: one that the cluster refuses must not be found after hours of loading.
     for (const backup::Restored& restored : plan_) {
       OSTRAKA_TRY(keyspaces_.make(restored));
+    }
+    for (const backup::Restored& restored : plan_) {
       OSTRAKA_TRY(load(restored));
     }
     if (options_.wish.is_for_all()) {
@@ -361,6 +369,7 @@ class Restore {
   std::string name_;
   // By an earlier run. A database that has no keys was emptied since.
   Reached done_;
+  bool has_note_ = false;
   std::set<std::uint32_t> with_keys_;
   std::uint64_t keys_ = 0;
   std::uint64_t expired_ = 0;

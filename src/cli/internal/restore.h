@@ -6,6 +6,7 @@
 #include "backup/plan.h"
 #include "cli/internal/backup_client.h"
 #include "cli/internal/progress.h"
+#include "cli/internal/restore_keyspaces.h"
 #include "port/file_system.h"
 
 #include <string>
@@ -14,7 +15,7 @@ namespace ostraka::cli {
 
 struct RestoreOptions {
   backup::Wish wish;
-  std::string http;   // empty: not given
+  RestoreHttp http;
   std::string spool;  // a folder, for large values
 };
 

@@ -63,21 +63,68 @@ nlohmann::ordered_json definition_of(const backup::Restored& restored) {
   return body;
 }
 
+base::Status check_name_is_free(const model::KeyspaceRecord& keyspace,
+                                std::span<const model::KeyspaceRecord> there) {
+  const auto other = std::ranges::find(there, keyspace.name, &model::KeyspaceRecord::name);
+  if (other == there.end()) {
+    return {};
+  }
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      fmt::format("the keyspace '{}' is database {} in the backup and database {} "
+                  "here: drop it, or create database {} under another name first",
+                  keyspace.name, keyspace.database, other->database, keyspace.database));
+}
+
+// The nodes without which the keyspace serves no request.
+std::size_t nodes_needed_by(const model::KeyspaceRecord& keyspace) {
+  const model::Replication& rules = keyspace.replication;
+  if (rules.kind == model::ReplicationKind::leaderless) {
+    return std::max(rules.read_quorum, rules.write_quorum);
+  }
+  if (rules.kind == model::ReplicationKind::primary_backup &&
+      rules.mode == model::BackupMode::protection) {
+    return rules.synchronous == 0 ? keyspace.replicas : rules.synchronous + 1U;
+  }
+  return 1;
+}
+
+// Flags of `keyspace create` for the same kind of keyspace on so many nodes.
+std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
+  const model::Replication& rules = keyspace.replication;
+  if (rules.kind != model::ReplicationKind::leaderless) {
+    return fmt::format("--replication primary-backup --replicas {} --mode availability",
+                       keyspace.replicas);
+  }
+  return fmt::format("--replication leaderless --replicas {} --read {} --write {} --conflict {}",
+                     keyspace.replicas, std::min<std::size_t>(rules.read_quorum, nodes),
+                     std::min<std::size_t>(rules.write_quorum, nodes),
+                     model::name_of(rules.conflicts));
+}
+
 }  // namespace
 
 // `busy`: it may be asked again.
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
                                                             const nlohmann::ordered_json& body) {
-  const auto answer = http_call(http_,
+  const auto answer = http_call(http_.address,
                                 {.method = body.is_null() ? "GET" : "POST",
                                  .path = "/admin/" + what,
                                  .body = body.is_null() ? "" : to_body(body),
-                                 .password = client_.server().password,
-                                 .tls = client_.server().tls.get()},
+                                 .password = http_.password,
+                                 .tls = http_.tls.get()},
                                 body.is_null() ? kSilenceMax : kKeyspaceAnswerMax);
   if (!answer.has_value()) {
-    return base::fail(base::ErrorCode::busy,
-                      fmt::format("--http {}: {}", http_, answer.error().to_string()));
+    return base::fail(base::ErrorCode::busy, complaint_about(http_.address, answer.error(),
+                                                             {.example = "127.0.0.1:8379",
+                                                              .kind = "HTTP",
+                                                              .uses_tls = http_.tls != nullptr,
+                                                              .name = "--http"}));
+  }
+  if (answer->status == 401) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "--http " + password_complaint(http_.address, !http_.password.empty(),
+                                                     "--http-password-file"));
   }
   auto json = nlohmann::ordered_json::parse(answer->body, nullptr, /*allow_exceptions=*/false);
   if (answer->status == 200 && json.is_object()) {
@@ -85,7 +132,7 @@ base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& w
   }
   return base::fail(
       answer->status >= 500 ? base::ErrorCode::busy : base::ErrorCode::invalid_argument,
-      fmt::format("--http {}: {}", http_, cell(json, "text")));
+      fmt::format("--http {}: {}", http_.address, cell(json, "text")));
 }
 
 base::Status RestoredKeyspaces::insist(const std::string& what,
@@ -109,7 +156,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
                                       std::uint64_t home_history_ms) {
   OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
   bool needs_http = home_history_ms != 0;
-  std::vector<model::KeyspaceRecord> rings;  // to be made
+  std::vector<model::KeyspaceRecord> missing;
   for (const backup::Restored& restored : plan) {
     const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
     const bool is_there = at != there.end();
@@ -120,8 +167,9 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
                                     "this number: drop it",
                                     backup::name_of(*at)));
     }
-    if (!is_there && backup::is_leaderless(was)) {
-      rings.push_back(was);
+    if (!is_there && restored.keyspace.has_value()) {
+      OSTRAKA_TRY(check_name_is_free(was, there));
+      missing.push_back(was);
     }
     needs_http = needs_http || (restored.keyspace.has_value() &&
                                 (!is_there || restored.keyspace->history_ms != 0 ||
@@ -130,7 +178,7 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
   if (!needs_http) {
     return {};
   }
-  if (http_.empty()) {
+  if (http_.address.empty()) {
     return base::fail(base::ErrorCode::invalid_argument,
                       "keyspaces and their history are set up over HTTP: give --http with the HTTP "
                       "address of a node of the same cluster");
@@ -144,33 +192,34 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("--http {} is of another cluster than --endpoint: only there "
                                     "is a keyspace '{}'",
-                                    http_, name));
+                                    http_.address, name));
     }
   }
-  for (const model::KeyspaceRecord& ring : rings) {
-    OSTRAKA_TRY(check_quorums(ring));
+  for (const model::KeyspaceRecord& keyspace : missing) {
+    OSTRAKA_TRY(check_node_count(keyspace));
   }
   return {};
 }
 
-// They are never lowered unasked: they could not be raised again when the cluster has grown.
-base::Status RestoredKeyspaces::check_quorums(const model::KeyspaceRecord& keyspace) {
+// A guarantee is never lowered unasked: it could not be raised again when the cluster has grown.
+base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& keyspace) {
+  const std::size_t needed = nodes_needed_by(keyspace);
+  if (needed <= 1) {
+    return {};
+  }
   OSTRAKA_ASSIGN(const auto listed, ask("nodes", nullptr));
-  const std::size_t nodes = listed.value("nodes", nlohmann::ordered_json::array()).size();
-  const model::Replication& rules = keyspace.replication;
-  const std::size_t needed = std::max(rules.read_quorum, rules.write_quorum);
+  const auto nodes = static_cast<std::size_t>(
+      std::ranges::count_if(listed.value("nodes", nlohmann::ordered_json::array()),
+                            [](const auto& node) { return cell(node, "draining") != "yes"; }));
   if (nodes >= needed) {
     return {};
   }
   return base::fail(
       base::ErrorCode::invalid_argument,
-      fmt::format("{0} waits for {1} copies, and this cluster has room for {2}: add nodes, or make "
-                  "it with less first:\n  ostraka keyspace create {3} --db {4} --replication "
-                  "leaderless --replicas {5} --read {6} --write {7} --conflict {8} --endpoint {9}",
+      fmt::format("{} waits for {} copies, and this cluster has room for {}: add nodes, or make "
+                  "it with less first:\n  ostraka keyspace create {} --db {} {} --endpoint {}",
                   backup::name_of(keyspace), needed, nodes, keyspace.name, keyspace.database,
-                  keyspace.replicas, std::min<std::size_t>(rules.read_quorum, nodes),
-                  std::min<std::size_t>(rules.write_quorum, nodes),
-                  model::kConflictRuleNames.at(static_cast<std::size_t>(rules.conflicts)), http_));
+                  flags_for_fewer_nodes(keyspace, nodes), http_.address));
 }
 
 base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
@@ -201,7 +250,7 @@ base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("--http {} is of another cluster than --endpoint: {} was made "
                                     "there, and is empty",
-                                    http_, backup::name_of(*restored.keyspace)));
+                                    http_.address, backup::name_of(*restored.keyspace)));
     }
     OSTRAKA_TRY(client_.wait(since, problem));
   }

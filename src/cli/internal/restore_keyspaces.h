@@ -9,16 +9,23 @@
 #include <nlohmann/json.hpp>
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string>
 #include <utility>
 
 namespace ostraka::cli {
 
+// The HTTP port has its own password and may differ from the Redis port in its use of TLS.
+struct RestoreHttp {
+  std::string address;  // empty: not given
+  std::string password;
+  std::shared_ptr<const tls::Credentials> tls;  // null: without
+};
+
 class RestoredKeyspaces {
  public:
-  // `http`: empty when it was not given.
-  RestoredKeyspaces(BackupClient& client, std::string http)
+  RestoredKeyspaces(BackupClient& client, RestoreHttp http)
       : client_(client), http_(std::move(http)) {}
 
   // Nothing is changed: whether the rest can be done. `home_history_ms`: 0 leaves it as it is.
@@ -33,13 +40,13 @@ class RestoredKeyspaces {
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 
  private:
-  [[nodiscard]] base::Status check_quorums(const model::KeyspaceRecord& keyspace);
+  [[nodiscard]] base::Status check_node_count(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
                                                          const nlohmann::ordered_json& body);
   [[nodiscard]] base::Status insist(const std::string& what, const nlohmann::ordered_json& body);
 
   BackupClient& client_;
-  std::string http_;
+  RestoreHttp http_;
 };
 
 }  // namespace ostraka::cli

@@ -1,7 +1,8 @@
 #include "cli/internal/stream_follower.h"
 
-#include "cli/internal/command_translation.h"
 #include "cli/internal/deadline_release.h"
+#include "codec/resp_parser.h"
+#include "rdb/aof.h"
 
 #include <fmt/format.h>
 
@@ -20,23 +21,13 @@ namespace {
 constexpr std::size_t kCommandsMax = 300;
 constexpr std::size_t kFollowedBytesMax = std::size_t{512} << 10;
 const base::Duration kTargetAnswerMax = base::Duration::seconds(10);
-const base::Duration kWait = base::Duration::milliseconds(300);
 constexpr std::chrono::milliseconds kRetryPause{200};
 constexpr std::size_t kNobody = std::numeric_limits<std::size_t>::max();
-
-// What a source may send is longer than what a client may.
-constexpr codec::RespLimits kLimits = {.arguments_max = std::numeric_limits<std::uint32_t>::max(),
-                                       .bulk_bytes_max = std::size_t{1} << 32U,
-                                       .request_bytes_max = std::size_t{1} << 33U};
 
 // In front of the reason why a transaction was not begun.
 constexpr std::string_view kDiscarded = "EXECABORT Transaction discarded because of: ";
 
 constexpr std::string_view kLibraryIsGone = "ERR Library not found";
-
-// They do the same whichever is selected.
-constexpr std::array<std::string_view, 6> kOfNoDatabase = {"FLUSHALL", "FUNCTION", "PUBLISH",
-                                                           "SCRIPT",   "SPUBLISH", "SWAPDB"};
 
 std::string random_id() {
   std::random_device device;
@@ -45,25 +36,30 @@ std::string random_id() {
 
 }  // namespace
 
-StreamFollower::StreamFollower(RedisServer target, CommandSpool& spool, std::uint64_t database,
-                               HeldDeadlines& held, OnRefused on_refused, OnCaveat on_caveat)
+StreamFollower::StreamFollower(RedisServer target, CommandSource& source, StreamScope scope,
+                               HeldDeadlines& held, Refusals& refusals)
     : target_(std::move(target)),
-      spool_(spool),
+      source_(source),
+      scope_(std::move(scope)),
       held_(held),
-      on_refused_(std::move(on_refused)),
-      on_caveat_(std::move(on_caveat)),
-      limits_(kLimits),
-      database_(database),
-      id_(random_id()) {}
+      refusals_(refusals),
+      database_(scope_.first_database),
+      id_(random_id()) {
+  if (held_.databases.only.has_value()) {
+    scope_.flushed_databases = std::set{*held_.databases.only};
+  }
+}
 
-std::string StreamFollower::mark() const { return place_text(fmt::format("{}:{}", id_, number_)); }
+std::string StreamFollower::mark() const {
+  return place_text(fmt::format("{}:{}", id_, number_), held_.databases);
+}
 
 base::Status StreamFollower::step() {
   if (groups_.empty()) {
     OSTRAKA_ASSIGN(Group group, take());
     if (group.empty()) {
       carried_out_ = taken_;
-      OSTRAKA_ASSIGN(const std::size_t more, spool_.read(buffer_, kWait));
+      OSTRAKA_ASSIGN(const std::size_t more, source_.read(buffer_));
       is_at_rest_ = more == 0;
       return {};
     }
@@ -74,7 +70,8 @@ base::Status StreamFollower::step() {
     }
   }
   OSTRAKA_ASSIGN(const Outcome outcome, carry_out(groups_.front()));
-  if (outcome == Outcome::again) {
+  must_retry_ = outcome == Outcome::again;
+  if (must_retry_) {
     std::this_thread::sleep_for(kRetryPause);
     return {};
   }
@@ -94,7 +91,7 @@ base::Status StreamFollower::step() {
 }
 
 base::Result<StreamFollower::Group> StreamFollower::take() {
-  codec::RespRequestParser parser(limits_);
+  codec::RespRequestParser parser(rdb::kLoggedCommandLimits);
   Group group;
   std::size_t bytes = 0;
   std::size_t taken = 0;     // of the buffer, in whole transactions
@@ -117,7 +114,7 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
     } else if (is_word(name, "MULTI") || is_word(name, "EXEC")) {
       is_open = is_word(name, "MULTI");
     } else if (!words.empty() && !is_word(name, "PING") && !is_word(name, "REPLCONF")) {
-      add(words, database, group);
+      OSTRAKA_TRY(add(words, database, group));
       bytes += parser.consumed();
     }
     at += parser.consumed();
@@ -134,37 +131,70 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
   return group;
 }
 
-void StreamFollower::add(std::span<const base::ByteView> words, std::uint64_t database,
-                         Group& group) {
-  constexpr std::size_t kShown = 64;
-  std::string name(words.front());
-  name += words.size() > 1 ? " " + std::string(words[1].substr(0, kShown)) : "";
-  const Translation translation = translate_command({words.begin(), words.end()}, now_ms(), held_);
-  if (!translation.caveat.empty() && caveats_.insert(translation.caveat).second) {
-    on_caveat_(translation.caveat);
+base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uint64_t database,
+                                 Group& group) {
+  // The streams of two masters have no common order, and one master's keys cannot be told apart.
+  if (scope_.is_one_of_several && is_word(words[0], "RESTORE-ASKING")) {
+    return base::fail(base::ErrorCode::unsupported, "a slot is being migrated to this master");
   }
+  if (scope_.is_one_of_several && (is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB"))) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "this master was flushed, which here would delete the keys of all masters");
+  }
+  constexpr std::size_t kShown = 64;
+  Command command;
+  command.name = words.front();
+  command.name += words.size() > 1 ? " " + std::string(words[1].substr(0, kShown)) : "";
+  command.refusal = objection_to(words, database);
+  if (!command.refusal.empty()) {
+    group.push_back(std::move(command));
+    return {};
+  }
+  const Translation translation = translate_command({words.begin(), words.end()}, now_ms(), held_);
+  if (!translation.caveat.empty()) {
+    refusals_.warn(translation.caveat);
+  }
+  const TargetDatabases& target = held_.databases;
   for (const CommandWords& each : translation.commands) {
-    Command& command = group.emplace_back();
-    command.name = name;
-    command.database = std::ranges::count(kOfNoDatabase, each[0]) > 0 ? 0 : database;
-    command.goes_alone = each[0] == "FUNCTION" ||
-                         (each[0] == "SCRIPT" && each.size() > 1 && is_word(each[1], "FLUSH"));
-    command.swaps_databases = each[0] == "SWAPDB";
-    if (command.database >= kFollowedDatabases) {
-      command.refusal = fmt::format("database {}: only 0 to {} can be followed", database,
-                                    kFollowedDatabases - 1);
-    } else if (std::ranges::any_of(each, [](auto& word) { return word.size() > kWordBytesMax; })) {
-      command.refusal = kWordTooLong;
+    if (each[0] == "FLUSHALL" && scope_.flushed_databases.has_value()) {
+      for (const std::uint64_t flushed : *scope_.flushed_databases) {
+        add_translated({"FLUSHDB"}, flushed, command, group);
+      }
     } else {
-      append_request(command.bytes, std::vector<std::string_view>(each.begin(), each.end()));
+      add_translated(each,
+                     is_of_no_database(each[0]) ? target.home() : target.only.value_or(database),
+                     command, group);
     }
   }
+  return {};
+}
+
+std::string StreamFollower::objection_to(std::span<const std::string_view> words,
+                                         std::uint64_t database) const {
+  if (held_.databases.only.has_value() && !databases_named_by(words).empty()) {
+    return "it names a database, which --db does not allow";
+  }
+  return is_of_no_database(words[0]) ? std::string() : held_.databases.objection(database);
+}
+
+void StreamFollower::add_translated(const CommandWords& words, std::uint64_t database,
+                                    Command command, Group& group) {
+  command.database = database;
+  command.goes_alone = words[0] == "FUNCTION" ||
+                       (words[0] == "SCRIPT" && words.size() > 1 && is_word(words[1], "FLUSH"));
+  command.swaps_databases = words[0] == "SWAPDB";
+  if (std::ranges::any_of(words, [](auto& word) { return word.size() > kWordBytesMax; })) {
+    command.refusal = kWordTooLong;
+  } else {
+    append_request(command.bytes, std::vector<std::string_view>(words.begin(), words.end()));
+  }
+  group.push_back(std::move(command));
 }
 
 void StreamFollower::enqueue(Group taken) {
   for (Command& command : taken) {
     if (!command.refusal.empty()) {
-      on_refused_(command.name, command.refusal);
+      refusals_.add(command.name, command.refusal);
       continue;
     }
     if (groups_.empty() || command.goes_alone || groups_.back().back().goes_alone) {
@@ -183,6 +213,12 @@ base::Result<StreamFollower::Outcome> StreamFollower::carry_out(const Group& gro
     if (!connected.has_value()) {
       return lose(connected.error().context);
     }
+    if (const std::uint64_t home = held_.databases.home(); home != 0) {
+      if (const auto selected = ask(*connected, {"SELECT", std::to_string(home)});
+          !selected.has_value()) {
+        return lose(selected.error().context);
+      }
+    }
     client_ = std::move(*connected);
   }
   return group.front().goes_alone ? send_alone(group.front()) : send_transaction(group);
@@ -195,7 +231,7 @@ StreamFollower::Outcome StreamFollower::send_alone(const Command& command) {
     return lose(reply.has_value() ? reply->text : reply.error().context);
   }
   if (reply->is_error() && !reply->text.starts_with(kLibraryIsGone)) {
-    on_refused_(command.name, reply->text);
+    refusals_.add(command.name, reply->text);
   }
   return Outcome::done;
 }
@@ -225,7 +261,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     append_request(request, std::array<std::string_view, 2>{"DEL", kPlaceKey});
     owners.push_back(kNobody);
   }
-  std::uint64_t database = 0;
+  std::uint64_t database = held_.databases.home();
   for (std::size_t i = 0; i < group.size(); ++i) {
     if (group[i].database != database) {
       database = group[i].database;
@@ -234,7 +270,7 @@ StreamFollower::Outcome StreamFollower::send_transaction(const Group& group) {
     request += group[i].bytes;
     owners.push_back(i);
   }
-  select(0);
+  select(held_.databases.home());
   append_request(request, std::array<std::string_view, 3>{"SET", kPlaceKey, mark()});
   owners.push_back(kNobody);
   append_request(request, std::array<std::string_view, 1>{"EXEC"});
@@ -264,8 +300,9 @@ StreamFollower::Outcome StreamFollower::judge(const Group& group,
   if (answer.kind == Reply::Kind::array) {
     for (std::size_t i = 0; i < std::min(owners.size(), answer.items.size()); ++i) {
       if (answer.items[i].is_error()) {
-        on_refused_(owners[i] == kNobody ? "a command of the import itself" : group[owners[i]].name,
-                    answer.items[i].text);
+        refusals_.add(
+            owners[i] == kNobody ? "a command of the import itself" : group[owners[i]].name,
+            answer.items[i].text);
       }
     }
     is_in_doubt_ = false;
@@ -284,7 +321,7 @@ StreamFollower::Outcome StreamFollower::judge(const Group& group,
   if (group.size() > 1) {
     return Outcome::apart;
   }
-  on_refused_(group.front().name, answer.text);
+  refusals_.add(group.front().name, answer.text);
   return Outcome::done;
 }
 

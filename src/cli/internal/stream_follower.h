@@ -1,20 +1,21 @@
-// Applies what a running Redis writes to a cluster, each command once.
+// Applies the commands of a replication stream or an append-only file to a cluster, each command
+// once.
 //
-// Commands go in transactions, and each of them writes its number into a key, kPlaceKey in database
-// 0: when the answer to one is lost, that key tells whether it was carried out. Those about
+// Commands go in transactions, and each of them writes its number into a key, kPlaceKey:
+// when the answer to one is lost, that key tells whether it was carried out. Those about
 // libraries and scripts, which no transaction takes, go alone and do no harm when they come twice.
 // Threads: one.
 #pragma once
 
 #include "base/result.h"
-#include "cli/internal/command_spool.h"
+#include "cli/internal/command_translation.h"
 #include "cli/internal/held_deadlines.h"
+#include "cli/internal/import/command_source.h"
 #include "cli/internal/redis_server.h"
-#include "codec/resp_parser.h"
+#include "cli/internal/refusals.h"
 
 #include <cstdint>
 #include <deque>
-#include <functional>
 #include <optional>
 #include <set>
 #include <span>
@@ -24,28 +25,34 @@
 
 namespace ostraka::cli {
 
+struct StreamScope {
+  std::uint64_t first_database = 0;  // of the source, until the first SELECT
+  bool is_one_of_several = false;    // other masters of a Redis Cluster write to the same database
+  // The databases of the cluster that a FLUSHALL empties. Nothing: all that take commands.
+  std::optional<std::set<std::uint64_t>> flushed_databases = {};
+};
+
 class StreamFollower {
  public:
-  using OnRefused = std::function<void(const std::string& command, const std::string& reason)>;
-  // Each is told once.
-  using OnCaveat = std::function<void(std::string_view caveat)>;
+  // `source`, `held` and `refusals` outlive this.
+  StreamFollower(RedisServer target, CommandSource& source, StreamScope scope, HeldDeadlines& held,
+                 Refusals& refusals);
 
-  // Commands write to `database` until the first SELECT. `spool` and `held` outlive this.
-  StreamFollower(RedisServer target, CommandSpool& spool, std::uint64_t database,
-                 HeldDeadlines& held, OnRefused on_refused, OnCaveat on_caveat);
-
-  // Applies the next commands, or waits a moment for them or for the cluster. Errors: those of the
-  // spool; malformed; unauthenticated.
+  // Applies the next commands, if there are any, or waits a moment for the cluster. Errors: those
+  // of the source; malformed; unauthenticated; unsupported if the import cannot be kept exact.
   [[nodiscard]] base::Status step();
 
   [[nodiscard]] std::uint64_t applied() const { return applied_; }  // commands
-  // For a moment nothing has come, and nothing is left.
+  // The last step found no complete command.
   [[nodiscard]] bool is_at_rest() const { return is_at_rest_; }
   // Bytes of the stream whose commands are carried out, and of those that have come behind them.
   [[nodiscard]] std::uint64_t carried_out() const { return carried_out_; }
   [[nodiscard]] std::uint64_t behind() {
-    return spool_.left() + buffer_.size() + (taken_ - carried_out_);
+    return unread() + buffer_.size() + (taken_ - carried_out_);
   }
+  [[nodiscard]] std::uint64_t unread() { return source_.left(); }
+  // The last step sent commands that are not known to be applied; the next one tries again.
+  [[nodiscard]] bool must_retry() const { return must_retry_; }
   [[nodiscard]] const std::string& problem() const { return problem_; }  // empty: none
 
  private:
@@ -63,7 +70,13 @@ class StreamFollower {
   // The next commands that go together: transactions of the source are whole. Empty: they have not
   // come yet.
   [[nodiscard]] base::Result<Group> take();
-  void add(std::span<const base::ByteView> words, std::uint64_t database, Group& group);
+  [[nodiscard]] base::Status add(std::span<const base::ByteView> words, std::uint64_t database,
+                                 Group& group);
+  // Why a command to that database of the source cannot be applied. Empty: it can.
+  [[nodiscard]] std::string objection_to(std::span<const std::string_view> words,
+                                         std::uint64_t database) const;
+  static void add_translated(const CommandWords& words, std::uint64_t database, Command command,
+                             Group& group);
   // In groups that can be carried out, without what cannot be sent.
   void enqueue(Group taken);
   [[nodiscard]] base::Result<Outcome> carry_out(const Group& group);
@@ -75,14 +88,12 @@ class StreamFollower {
   Outcome lose(const std::string& problem);
 
   RedisServer target_;
-  CommandSpool& spool_;
+  CommandSource& source_;
+  StreamScope scope_;
   HeldDeadlines& held_;
-  OnRefused on_refused_;
-  OnCaveat on_caveat_;
-  std::set<std::string_view> caveats_;  // that were told
-  std::optional<RedisClient> client_;   // in database 0
-  codec::RespLimits limits_;
-  std::string buffer_;  // read, and not taken
+  Refusals& refusals_;
+  std::optional<RedisClient> client_;  // in the database of kPlaceKey
+  std::string buffer_;                 // read, and not taken
   std::uint64_t database_;
   std::deque<Group> groups_;  // taken, and not carried out
   std::string id_;            // of this run
@@ -92,6 +103,7 @@ class StreamFollower {
   std::uint64_t taken_ = 0;  // bytes of the stream, out of the buffer
   std::uint64_t carried_out_ = 0;
   bool is_in_doubt_ = false;
+  bool must_retry_ = false;
   std::string problem_;
 };
 

@@ -3,18 +3,32 @@
 namespace ostraka::cli {
 
 void TlsFlags::declare(CLI::App& app) {
-  CLI::Option* const on = app.add_flag("--tls", is_on_, "Speak TLS");
+  app.add_flag("--tls", is_on_, "Speak TLS");
   app.add_option("--cacert", authorities_,
-                 "File with the authority of the server's certificate (those of the system)")
-      ->needs(on);
+                 "File with the authority of the server's certificate (those of the system)");
   CLI::Option* const certificate =
-      app.add_option("--cert", certificate_, "File with a certificate to show")->needs(on);
+      app.add_option("--cert", certificate_, "File with a certificate to show");
   CLI::Option* const key = app.add_option("--key", key_, "File with its key")->needs(certificate);
   certificate->needs(key);
 }
 
 base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load() const {
-  if (!is_on_) {
+  return load_for({});
+}
+
+base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load_for(
+    const ListedEndpoint& endpoint) const {
+  const bool uses_tls = is_on_ || endpoint.uses_tls.value_or(false);
+  if (!uses_tls && (!authorities_.empty() || !certificate_.empty())) {
+    // Otherwise the password would be sent in the clear while the user believes that it is not.
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "--cacert and --cert need --tls, or a rediss:// or https:// endpoint");
+  }
+  return load(uses_tls);
+}
+
+base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load(bool uses_tls) const {
+  if (!uses_tls) {
     return nullptr;
   }
   OSTRAKA_ASSIGN(tls::Credentials loaded,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/result.h"
+#include "cli/internal/connection/endpoint_list.h"
 #include "tls/credentials.h"
 
 #include <CLI/CLI.hpp>
@@ -17,6 +18,11 @@ class TlsFlags {
   void declare(CLI::App& app);
   // Null: TLS is not asked for. Errors: invalid_argument, with the flag, the file and the reason.
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load() const;
+  // With or without TLS, whatever --tls says: for an address whose URL decides.
+  [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load(bool uses_tls) const;
+  // With TLS if --tls or the URL of the endpoint asks for it.
+  [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load_for(
+      const ListedEndpoint& endpoint) const;
 
  private:
   bool is_on_ = false;

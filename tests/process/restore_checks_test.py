@@ -1,0 +1,51 @@
+"""A restore checks its target before it writes, and `status` shows one that is not finished."""
+
+import pathlib
+
+from backup_faults_test import break_restore
+from backups import ask, create, restore, running
+from harness import wait_until
+from program import USAGE, end, order
+
+PAIR = 17
+
+
+def is_shown_unfinished(node):
+    shown = "restore: not finished" in order(node, "status")
+    assert node.status().get("unfinished_restore", False) == shown
+    return shown
+
+
+def check_refused(folder, target, *words):
+    end(restore(folder, target), USAGE, *words)
+    assert ask(target, 0, ("DBSIZE",)) == [0] and not is_shown_unfinished(target)
+
+
+def main():
+    with running(2) as cluster, running(1) as small:
+        source, target = cluster.nodes[0], small.nodes[0]
+        folder = pathlib.Path(cluster.folder) / "backup"
+        pair = ("--shards", 1, "--replication", "primary-backup", "--replicas", 2)
+        order(source, "keyspace", "create", "pair", "--db", PAIR, *pair)
+        ask(source, 0, ("MSET", "first", 1, "second", 2))
+        ask(source, PAIR, ("SET", "third", 3))
+        end(create(folder, source))
+        check_refused(folder, target, "waits for 2 copies", "--mode availability")
+        order(target, "keyspace", "create", "pair", "--db", PAIR + 1, "--shards", 1)
+        ask(target, PAIR + 1, ("DBSIZE",))
+        check_refused(folder, target, "database 17 in the backup and database 18 here")
+        order(target, "keyspace", "create", "other", "--db", PAIR, *pair, "--mode", "availability")
+        ask(target, PAIR, ("DBSIZE",))
+        break_restore(folder, target, "second")
+        assert is_shown_unfinished(target)
+        target.kill()
+        target.start()
+        wait_until(lambda: "unfinished_restore" in target.status(), 30, "the log is replayed")
+        end(restore(folder, target))
+        assert not is_shown_unfinished(target)
+        assert ask(target, PAIR, ("GET", "third")) == [b"3"]
+    print("ok")
+
+
+if __name__ == "__main__":
+    main()

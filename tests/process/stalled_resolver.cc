@@ -1,0 +1,23 @@
+// Preloaded into a program by tests: the lookup of "stalled.test" never returns, and that of
+// "timeout.test" ends as when the resolver gives up. No name server is asked for either.
+#include <dlfcn.h>
+#include <netdb.h>
+#include <unistd.h>
+
+#include <string_view>
+
+// NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): those are reserved names
+extern "C" int getaddrinfo(const char* host, const char* service, const addrinfo* hints,
+                           addrinfo** found) {
+  const std::string_view name = host == nullptr ? "" : host;
+  if (name == "stalled.test") {
+    for (;;) {
+      ::pause();
+    }
+  }
+  if (name == "timeout.test") {
+    return EAI_AGAIN;
+  }
+  const auto next = reinterpret_cast<decltype(&getaddrinfo)>(::dlsym(RTLD_NEXT, "getaddrinfo"));
+  return next(host, service, hints, found);
+}
