@@ -220,6 +220,7 @@ ostraka_module(
     monitor_test.cc
     local_test.cc
     pubsub_test.cc
+    retries_test.cc
     scan_test.cc
     script_test.cc
     shards_test.cc

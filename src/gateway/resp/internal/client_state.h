@@ -26,6 +26,9 @@ struct ChosenDatabase {
   std::uint32_t number = 0;
   model::KeyspaceId keyspace = keyspace_of(0);
   model::Partition partition = model::Partition::whole;
+  // A SELECT failed for a transient reason. The commands behind it were meant for another database,
+  // so none may use this one until a SELECT succeeds.
+  bool is_suspended = false;
 
   // Cut into shards: what is written together must stay together, and positions are not keys.
   [[nodiscard]] bool is_cut() const { return partition != model::Partition::whole; }

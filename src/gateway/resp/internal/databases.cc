@@ -24,11 +24,40 @@ DatabaseChoice choose_database(const ServerContext& server, base::ByteView word)
   const auto index = static_cast<std::uint32_t>(*number);
   const auto database = server.router.database(index);
   if (!database) {
-    return std::unexpected(server.router.knows_databases() ? text::kDatabase
-                                                           : text::kDatabaseEarly);
+    // The keyspace may be in the part of the log that a restarted node has not applied yet.
+    const bool is_certain = server.router.knows_databases() && !server.info.is_catching_up();
+    return std::unexpected(is_certain ? text::kDatabase : text::kDatabaseEarly);
   }
   return ChosenDatabase{
       .number = index, .keyspace = database->keyspace, .partition = database->partition};
+}
+
+bool is_transient(const DatabaseChoice& choice) {
+  return !choice && choice.error() == text::kDatabaseEarly;
+}
+
+std::string_view check_selects_of_transaction(const ServerContext& server, ClientState& client) {
+  std::string_view refusal;
+  bool is_suspended = client.database.is_suspended;
+  bool ends_elsewhere = false;
+  for (const QueuedCommand& queued : client.transaction.queue) {
+    if (queued.id != CommandId::select) {
+      if (is_suspended && refusal.empty() && spec_of(queued.id).scope != Scope::local) {
+        refusal = text::kNoDatabase;
+      }
+      continue;
+    }
+    const DatabaseChoice choice = choose_database(server, queued.words[1]);
+    if (choice) {
+      is_suspended = false;
+      ends_elsewhere = choice->number != client.database.number;
+    } else if (is_transient(choice)) {
+      refusal = choice.error();
+      ends_elsewhere = true;
+    }
+  }
+  client.database.is_suspended |= !refusal.empty() && ends_elsewhere;
+  return refusal;
 }
 
 void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter& reply) {
@@ -36,6 +65,7 @@ void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter
     client.database = *choice;
     reply.simple("OK");
   } else {
+    client.database.is_suspended |= is_transient(choice);
     reply.error(choice.error());
   }
 }
@@ -46,7 +76,8 @@ ChosenDatabase current_database(const ServerContext& server, const ChosenDatabas
         chosen.number < kDatabases ? server.router.database(chosen.number) : std::nullopt;
     return now ? ChosenDatabase{.number = chosen.number,
                                 .keyspace = now->keyspace,
-                                .partition = now->partition}
+                                .partition = now->partition,
+                                .is_suspended = chosen.is_suspended}
                : chosen;
   }
   return {.number = 0,

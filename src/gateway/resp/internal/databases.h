@@ -25,6 +25,15 @@ using DatabaseChoice = std::expected<ChosenDatabase, std::string_view>;
 // them, wherever they lie.
 void listen_to_cut_databases(ServerContext& server);
 
+// The database may exist although this node cannot select it yet.
+[[nodiscard]] bool is_transient(const DatabaseChoice& choice);
+
+// The error reply when a command of the queued transaction would use another database than the
+// client meant, because a SELECT in or before it fails for a transient reason. Empty: none would.
+// If the transaction would have left another database selected, the present one is suspended.
+[[nodiscard]] std::string_view check_selects_of_transaction(const ServerContext& server,
+                                                            ClientState& client);
+
 // SELECT's reply and effect.
 void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter& reply);
 

@@ -68,6 +68,13 @@ bool is_for_subscribers(CommandId id) {
          id == CommandId::reset;
 }
 
+// EXEC checks the queued commands, which may begin with a SELECT. The commit of an open transaction
+// must run to report that the transaction has failed.
+bool needs_database(const ClientState& client, const CommandSpec& spec) {
+  return spec.scope != Scope::local && !client.transaction.active &&
+         spec.id != CommandId::ostraka_commit;
+}
+
 bool may_block(const Handler& handler, Arguments words) {
   return handler.blocks && (handler.blocks_with == nullptr || handler.blocks_with(words));
 }
@@ -179,6 +186,10 @@ bool Connection::accepts(const CommandSpec& spec, Arguments words) {
         return false;
       }
     }
+  }
+  if (client_.database.is_suspended && needs_database(client_, spec)) [[unlikely]] {
+    reject(&spec, text::kNoDatabase);
+    return false;
   }
   const bool asking = std::exchange(client_.asking, false) || spec.id == CommandId::restore_asking;
   if (server_.options.cluster != nullptr) {

@@ -53,6 +53,9 @@ inline constexpr std::string_view kNoCluster = "ERR This instance has cluster su
 inline constexpr std::string_view kDatabase = "ERR DB index is out of range";
 inline constexpr std::string_view kDatabaseEarly =
     "TRYAGAIN this node has just started and does not know yet which keyspaces there are";
+inline constexpr std::string_view kNoDatabase =
+    "TRYAGAIN no database is selected, because the last SELECT failed while this node was "
+    "starting: send SELECT again";
 }  // namespace text
 
 // What the effect of a failed call may have been depends on what it was.

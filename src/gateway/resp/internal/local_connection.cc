@@ -164,6 +164,9 @@ void answer_select(LocalContext& context, Arguments words, RespWriter& reply) {
     context.client.open->fail(kNoLeaderlessTransaction);
     choice = std::unexpected(kNoLeaderlessTransaction);
   }
+  if (is_transient(choice) && context.client.open != nullptr) {
+    context.client.open->fail(choice.error());
+  }
   select(choice, context.client, reply);
 }
 

@@ -35,6 +35,39 @@ bool may_pass_a_read(const ServerContext& server, const Slot& slot) {
   return model::is_partitioned(keyspace) && !has_moved(server, keyspace);
 }
 
+// A finished read whose reply has not been sent, and that has no effect besides that reply.
+bool is_repeatable_read(const Slot& slot) {
+  return slot.done && slot.read_only && !slot.command.empty() && slot.transaction == nullptr &&
+         slot.render != Render::reply;
+}
+
+// The shards of a database stop serving one by one, so reads behind a stranded command may have
+// been answered. Repeating them after it restores the order; otherwise it would have to fail.
+// Returns how many reads were stranded.
+std::uint32_t strand_overtaking_reads(const ServerContext& server, const Pipeline& pipeline) {
+  std::vector<Slot*> reads;
+  bool is_behind_stranded = false;
+  for (Slot* slot = pipeline.first(); slot != nullptr; slot = slot->next) {
+    if (slot->is_stranded) {
+      is_behind_stranded = true;
+    } else if (is_repeatable_read(*slot) && relocate(server, slot->command.view()).has_value()) {
+      if (is_behind_stranded) {
+        reads.push_back(slot);
+      }
+    } else if (was_done_by_shard(*slot) && !may_pass_a_read(server, *slot)) {
+      // What is in front of this command cannot be repeated.
+      reads.clear();
+      is_behind_stranded = false;
+    }
+  }
+  for (Slot* read : reads) {
+    read->done = false;
+    read->is_stranded = true;
+    read->reply.clear();
+  }
+  return static_cast<std::uint32_t>(reads.size());
+}
+
 }  // namespace
 
 // True: the request stays in the stream, and is presented again.
@@ -130,6 +163,9 @@ void Connection::send_stranded() {
   const bool is_at_rest =
       session_->in_flight() == 0 &&
       (running_.job == nullptr || running_.slot->is_stranded || has_long_reply());
+  if (is_at_rest) {
+    stranded_ += strand_overtaking_reads(server_, pipeline_);
+  }
   std::vector<Slot*> slots;
   std::size_t overtaken = 0;  // so many of them
   std::size_t overtaken_reads = 0;

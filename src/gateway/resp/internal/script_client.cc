@@ -193,6 +193,9 @@ std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) cons
   if (has_one_database_ && spec.id == CommandId::select) {
     return std::string(text::kNoSelect);
   }
+  if (client_.database.is_suspended && spec.scope != Scope::local) {
+    return std::string(text::kNoDatabase);
+  }
   if (client_.database.is_leaderless() && spec.scope != Scope::local) {
     return std::string(kNoLeaderlessTransaction);
   }

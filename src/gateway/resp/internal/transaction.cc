@@ -1,5 +1,6 @@
 // MULTI, EXEC, DISCARD: a transaction is one command of the router, so one entry of the log.
 #include "gateway/resp/internal/connection.h"
+#include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/handlers.h"
 #include "gateway/resp/internal/logins.h"
@@ -98,6 +99,9 @@ void Connection::exec(const CommandSpec& spec) {
     return;
   }
   std::string refusal = refusal_of_queued(server_, client_);
+  if (refusal.empty()) {
+    refusal = check_selects_of_transaction(server_, client_);
+  }
   if (refusal.empty()) {
     refusal = refusal_of_transaction(server_, client_);
   }
