@@ -199,6 +199,7 @@ ostraka_module(
     cutting_test.cc
     directory_access_test.cc
     engine_test.cc
+    follower_reads_test.cc
     gap_test.cc
     health_report_test.cc
     history_test.cc

@@ -8,6 +8,16 @@ namespace {
 
 // A question that was not answered is asked again after this.
 constexpr base::Duration kAskForProofAgain = base::Duration::milliseconds(50);
+// Covers more than the time-out of a read. Beyond it the oldest request or answer is forgotten.
+constexpr std::size_t kProofsKeptMax = 64;
+
+template <typename Item>
+void append_bounded(std::vector<Item>& items, const Item& item) {
+  if (items.size() == kProofsKeptMax) {
+    items.erase(items.begin());
+  }
+  items.push_back(item);
+}
 
 }  // namespace
 
@@ -30,34 +40,36 @@ void StaleReads::read(Read& read) {
   if (first) {
     timer_->arm(now + kAskForProofAgain);
   }
-  if (!asked_.has_value()) {
+  if (first || asked_.empty()) {
     ask();
   }
 }
 
 void StaleReads::on_reply(const ReadIndexReply& reply) {
-  if (!asked_.has_value() || reply.ticket != asked_->ticket) {
-    return;  // the answer to an older question
+  const auto asked = std::ranges::find(asked_, reply.ticket, &Asked::ticket);
+  if (asked == asked_.end()) {
+    return;  // a later request was answered already
   }
-  const base::Instant stamp = asked_->stamp;
-  asked_.reset();
+  const base::Instant stamp = asked->stamp;
+  asked_.erase(asked_.begin(), asked + 1);
   if (reply.ok) {
-    confirmed_ = Confirmed{stamp, reply.index};
+    append_bounded(confirmed_, Confirmed{stamp, reply.index});
     on_progress();
   }
   // Who came after the stamp and wants more than this answer gives needs another question; a
-  // refusal waits for the timer.
+  // refusal waits for the timer. So does a read while other requests are in flight: one more
+  // request per answer would multiply them.
   const bool later = std::any_of(waiting_.begin(), waiting_.end(),
                                  [stamp](const Read* read) { return read->link.received > stamp; });
-  if (reply.ok && later) {
+  if (reply.ok && later && asked_.empty()) {
     ask();
   }
 }
 
 void StaleReads::on_progress() {
-  if (confirmed_.has_value() && env_.state_machine.applied() >= confirmed_->index) {
-    fresh_as_of_ = confirmed_->stamp;
-    confirmed_.reset();
+  while (!confirmed_.empty() && env_.state_machine.applied() >= confirmed_.front().index) {
+    fresh_as_of_ = confirmed_.front().stamp;
+    confirmed_.erase(confirmed_.begin());
   }
   while (true) {
     const base::Instant now = env_.executor.now();
@@ -73,7 +85,8 @@ void StaleReads::on_progress() {
 }
 
 void StaleReads::on_leader() {
-  asked_.reset();
+  asked_.clear();
+  confirmed_.clear();  // after a takeover the log may never reach such an index
   if (!waiting_.empty()) {
     ask();
   }
@@ -101,13 +114,13 @@ void StaleReads::ask() {
     return;  // the timer tries again
   }
   // The stamp is taken before the request leaves: what the leader confirms is newer.
-  asked_ = Asked{next_ticket_++, env_.executor.now()};
+  append_bounded(asked_, Asked{next_ticket_++, env_.executor.now()});
   ReadIndexRequest request;
-  request.ticket = asked_->ticket;
+  request.ticket = asked_.back().ticket;
   frame_.clear();
   encode(request, frame_);
   if (!env_.peers.send_read_index_request(env_.shard, leader, frame_)) {
-    asked_.reset();
+    asked_.pop_back();
   }
 }
 
@@ -132,7 +145,7 @@ void StaleReads::on_timer() {
   if (waiting_.empty()) {
     return;
   }
-  if (!confirmed_.has_value()) {
+  if (confirmed_.empty()) {
     ask();
   }
   timer_->arm(now + kAskForProofAgain);

@@ -3,7 +3,8 @@
 // This replica stamps a request with its own monotonic time and asks the leader for its commit
 // index, confirmed after receipt. Once that index is applied here, the state is not staler than
 // now - stamp (both ends measured by this node's clock alone). One request serves all reads that
-// wait; it is repeated while they wait. Never silently older: too_stale after a time-out.
+// wait; it is repeated while they wait, and the answer to any repetition counts, because a round
+// trip may be longer than the interval. Never silently older: too_stale after a time-out.
 // Threads: the shard's reactor.
 #pragma once
 
@@ -64,8 +65,8 @@ class StaleReads {
 
   Environment env_;
   std::vector<Read*> waiting_;
-  std::optional<Asked> asked_;
-  std::optional<Confirmed> confirmed_;        // waits to be applied
+  std::vector<Asked> asked_;                  // without an answer, oldest first
+  std::vector<Confirmed> confirmed_;          // wait to be applied, oldest first
   std::optional<base::Instant> fresh_as_of_;  // the applied state has everything committed by then
   std::uint64_t next_ticket_ = 1;
   std::string frame_;

@@ -234,10 +234,15 @@ void ReadPath::on_answer(ReadSlot& slot, const base::Result<base::ByteView>& res
       end(slot, results);
       return;
     }
-    avoid_tail();
+    // The refusal of another replica, or of a node without one, says nothing about the leader.
+    const bool was_asked_as_leader = !is_spread && (slot.where != ReadSlot::Where::replica ||
+                                                    slot.kind == replica::ReadKind::linearizable);
+    if (was_asked_as_leader) {
+      avoid_tail();
+    }
     slot.redirected = true;
     queue(slot);
-    if (results.error().code != base::ErrorCode::too_stale) {
+    if (was_asked_as_leader && results.error().code != base::ErrorCode::too_stale) {
       retry_at_ = context_.executor.now() + context_.options.retry_interval;
     }
     return;
