@@ -109,6 +109,26 @@ TEST_F(Merge, AFrozenShardDoesNothingAndStillKnowsWhatItDidBefore) {
   EXPECT_EQ(left->read(at(OpCode::get, "y")), "\"1\"");
 }
 
+// The router retries the first write, which the second one must not overtake.
+TEST_F(Merge, AfterAThawWhatFollowsARefusedWriteIsTurnedAwayFromVersionFourOn) {
+  for (const std::uint64_t version : {3U, 4U}) {
+    std::string body;
+    base::Writer(body).varint(version);
+    codec::EntryHeader raise;
+    raise.type = codec::EntryType::raise_cluster_version;
+    right->apply(raise, {body});
+    right->merge(freeze(*left));
+    const model::LogIndex frozen_at = right->last();
+    EXPECT_EQ(right->run(at(OpCode::set, "z", "first")), "!wrong_shard");
+    right->merge({.step = MergeStep::thaw, .other = kLeft, .frozen_at = frozen_at});
+    const std::string second = right->run({at(OpCode::follows), at(OpCode::set, "z", "second")});
+    EXPECT_EQ(second.starts_with("!claimed"), version == 4) << second;
+  }
+  Operation retried = at(OpCode::follows);
+  retried.number = 1;
+  EXPECT_EQ(right->run({retried, at(OpCode::set, "z", "again")}), "ok");
+}
+
 TEST_F(Merge, AThawedShardGoesOnAndOnlyItsOwnFreezeIsTakenBack) {
   Operation set = at(OpCode::set, "t", "1");
   set.deadline_ms = right->now_ms + 10;

@@ -272,7 +272,7 @@ TEST_F(ClusterRouterTest, AReadOfSeveralShardsIsCompleteWhenAllHaveAnswered) {
 
 // One shard returned its part and got the keys then; the other has not answered. A later read of
 // the same keys that is done meanwhile must not show less than the first one.
-TEST_F(ClusterRouterTest, APartThatCameBackIsNotDoneBehindALaterCommand) {
+TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedPartIsRepeatedBehindIt) {
   for (const std::uint64_t shard : {2U, 3U}) {
     shards_[shard].answer_reads = false;
   }
@@ -285,14 +285,18 @@ TEST_F(ClusterRouterTest, APartThatCameBackIsNotDoneBehindALaterCommand) {
   ASSERT_EQ(shards_[3].reads.size(), 2U);
   shards_[3].reads[0]->complete(base::ByteView(wrong_shard()));
   shards_[3].reads[1]->complete(base::ByteView(text("X")));
-  EXPECT_EQ(second.text, text("X"));
+  EXPECT_EQ(second.completions, 0);
   shards_[2].reads[0]->complete(base::ByteView(text("A")));
   run(Duration::milliseconds(50));
-  EXPECT_EQ(first.code, ErrorCode::stale_epoch);
+  ASSERT_EQ(shards_[3].reads.size(), 4U);
+  shards_[3].reads[2]->complete(base::ByteView(text("Y")));
+  shards_[3].reads[3]->complete(base::ByteView(text("Z")));
+  EXPECT_EQ(first.text, text("Y") + text("A"));
+  EXPECT_EQ(second.text, text("Z"));
 }
 
 // The write came back; the read behind it was answered without it, as far as that shard goes.
-TEST_F(ClusterRouterTest, AWriteThatALaterReadDidNotSeeIsNotDoneAfterwards) {
+TEST_F(ClusterRouterTest, AReadThatOvertookAReturnedWriteIsRepeatedBehindIt) {
   for (const std::uint64_t shard : {2U, 3U}) {
     shards_[shard].answer_reads = false;
   }
@@ -310,11 +314,15 @@ TEST_F(ClusterRouterTest, AWriteThatALaterReadDidNotSeeIsNotDoneAfterwards) {
   shards_[3].reads[0]->complete(base::ByteView(text("X")));
   shards_[2].reads[0]->complete(base::ByteView(wrong_shard()));
   run(Duration::milliseconds(50));
-  EXPECT_EQ(write.code, ErrorCode::stale_epoch);
+  ASSERT_EQ(given(3).size(), 2U);
+  answer(3, 2, "done");
+  EXPECT_EQ(write.text, "done");
+  run(Duration::milliseconds(50));
   ASSERT_EQ(shards_[2].reads.size(), 2U);
+  ASSERT_EQ(shards_[3].reads.size(), 2U);
   shards_[2].reads[1]->complete(base::ByteView(text("A")));
-  EXPECT_EQ(read.text, text("X") + text("A"));
-  EXPECT_EQ(given(3).size(), 1U);
+  shards_[3].reads[1]->complete(base::ByteView(text("v")));
+  EXPECT_EQ(read.text, text("v") + text("A"));
 }
 
 TEST_F(ClusterRouterTest, TheFirstErrorOfSeveralShardsIsTheAnswer) {

@@ -4,6 +4,7 @@
 #include "codec/directory.h"
 #include "kv/internal/meta_record.h"
 #include "kv/internal/stored.h"
+#include "model/cluster_version.h"
 
 #include <algorithm>
 #include <limits>
@@ -41,8 +42,17 @@ void raise_epoch(ShardState& state) {
   state.set_bounds(std::move(bounds));
 }
 
+// The shard has answered wrong_shard for keys that it serves from now on. A pipelined command that
+// was sent behind such a command must be turned away too, or it would overtake the retry.
+void refuse_followers(ShardState& state) {
+  if (state.applied.cluster_version >= model::kClusterVersionPipelineOrder) {
+    state.claims.refusals.note_all(state.claims.refusals.add());
+  }
+}
+
 void thaw(ShardState& state) {
   OSTRAKA_ASSERT(state.extent.frozen(), "only a frozen shard is thawed");
+  refuse_followers(state);
   MergeRecord now = state.merge;
   now.freeze.reset();
   state.set_merge(now);
@@ -76,6 +86,7 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
   state.set_merge(own);
   state.note_removals();
   OSTRAKA_TRY(state.claims.adopt(state.engine, merge.other));
+  refuse_followers(state);
   model::ShardBounds bounds = *state.extent.bounds();
   const std::string begin = std::exchange(bounds.upper, merge.bounds.upper);
   bounds.epoch = std::max(bounds.epoch, merge.bounds.epoch).next();

@@ -46,6 +46,18 @@ bool needs_transaction(const Call& call, const CommandRoute& route) {
   return false;
 }
 
+// Whether an earlier call that may share a key has come back because its keys moved. A read that
+// was answered meanwhile is repeated behind it; otherwise that call would have to fail.
+bool has_passed_returned_call(const RoutedCall& read) {
+  for (const RoutedCall* call = read.earlier; call != nullptr; call = call->earlier) {
+    if (call->holds_up() && !call->was_turned_away && call->run == nullptr &&
+        (call->keys & read.keys) != 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 void ShardCall::complete(const base::Result<base::ByteView>& results) {
@@ -211,18 +223,21 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
   routed.was_turned_away |= turned_away;
   window_ += window_ == kWindowOpen || turned_away ? 0 : 1;
   release(*part.branch);
-  if (waiting_ + holding_up_ > 0 && may_be_done(results) && !has_come_back(results) &&
-      !turned_away) {
+  const bool has_retries = waiting_ + holding_up_ > 0;
+  const bool comes_back =
+      has_come_back(results) || (has_retries && routed.call->read_only && !ending_ &&
+                                 may_be_done(results) && has_passed_returned_call(routed));
+  if (has_retries && may_be_done(results) && !comes_back && !turned_away) {
     mark_overtaken(routed, command.view());
   }
   if (routed.scattered != nullptr) {
-    on_piece(part, results, turned_away || has_come_back(results));
+    on_piece(part, results, turned_away || comes_back);
     return;
   }
   routed.sent = false;
   if (turned_away) {
     turn_back(routed);
-  } else if (has_come_back(results)) {
+  } else if (comes_back) {
     come_back(routed);
   } else {
     if (part.consistency.mark != nullptr) [[unlikely]] {

@@ -298,7 +298,8 @@ base::Error not_committed(const base::Error& error) {
   if (base::certainty_of(error.code) == base::Certainty::definite) {
     return error;
   }
-  return {base::ErrorCode::no_quorum, "one of its shards did not answer: " + error.to_string()};
+  // Without the text of the step's error, which may say that the outcome is unknown.
+  return {base::ErrorCode::no_quorum, "one of its shards did not answer, and nothing was done"};
 }
 
 }  // namespace ostraka::router

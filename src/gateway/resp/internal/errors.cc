@@ -43,7 +43,12 @@ std::string error_reply(const base::Error& error, Effect effect) {
     return std::string(definite_prefix(error.code)) + " " + error.to_string();
   }
   if (effect == Effect::read_only) {
-    return "TRYAGAIN the read was not answered: " + error.to_string();
+    // A read that went through the log fails like a write, but has no outcome that could be
+    // unknown.
+    return error.code == base::ErrorCode::unknown_outcome
+               ? "TRYAGAIN the read was not answered" +
+                     (error.context.empty() ? "" : ": " + error.context)
+               : "TRYAGAIN the read was not answered: " + error.to_string();
   }
   return "UNKNOWN outcome, the command may or may not have been done: " + error.to_string();
 }
