@@ -128,6 +128,7 @@ class KeyspaceCommand final : public Command {
     create_->add_option("--reads", reads_, kReadsHelp);
     declare_history(*create_, history_ms_);
     declare_commit_wait(*create_, commit_wait_ms_);
+    declare_pipeline_order(*create_, pipeline_order_);
     replication_.declare(*create_, "Replication");
     create_->footer(
         "'ostraka keyspace show' says what the choice promises.\nExamples:\n"
@@ -136,7 +137,7 @@ class KeyspaceCommand final : public Command {
         "  ostraka keyspace create carts --db 23 --replication leaderless --read 2 --write 2");
   }
 
-  int create() {
+  [[nodiscard]] Json definition() const {
     Json body{{"name", name_}, {"database", database_}};
     replication_.add_to(body);
     if (!partition_.empty()) {
@@ -169,9 +170,17 @@ class KeyspaceCommand final : public Command {
     if (!prefer_leader_.empty()) {
       body["prefer_leader"] = prefer_leader_;
     }
+    if (pipeline_order_.has_value()) {
+      body["pipeline_order"] = *pipeline_order_;
+    }
     if (!reads_.empty()) {
       body["reads"] = reads_;
     }
+    return body;
+  }
+
+  int create() {
+    const Json body = definition();
     Json answer;
     const int code =
         ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/create", .body = to_body(body)},
@@ -230,6 +239,7 @@ class KeyspaceCommand final : public Command {
   std::vector<std::string> spread_;
   std::string prefer_leader_;
   std::string reads_;
+  std::optional<std::string> pipeline_order_;
   ReplicationFlags replication_;
   bool sure_ = false;
   KeyspaceChanges changes_;

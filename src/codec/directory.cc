@@ -20,6 +20,8 @@ constexpr std::uint8_t kKeyspaceWithHistory = 3;
 constexpr std::uint8_t kKeyspaceWithReplication = 4;
 // The same, with a commit wait and any replication.
 constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
+// From cluster version 4 on: the same, with a pipeline order.
+constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
 // Of a shard that is appointed.
 constexpr std::uint8_t kShardWithAppointment = 2;
 constexpr std::uint8_t kExpected = 1;
@@ -126,6 +128,9 @@ void write_replication(const model::Replication& replication, base::Writer& writ
 
 // The lowest one that says all, so that older members read as much as they can.
 std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.pipeline_order != model::PipelineOrder::implied) {
+    return kKeyspaceWithPipelineOrder;
+  }
   if (record.commit_wait_ms != 0) {
     return kKeyspaceWithCommitWait;
   }
@@ -170,6 +175,12 @@ void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord
   if (version >= kKeyspaceWithCommitWait) {
     record.commit_wait_ms = in.varint();
     if (record.commit_wait_ms > model::kCommitWaitMsMax) {
+      in.mark_bad();
+    }
+  }
+  if (version >= kKeyspaceWithPipelineOrder) {
+    record.pipeline_order = read_choice_up_to(in, model::PipelineOrder::per_key);
+    if (record.pipeline_order == model::PipelineOrder::implied) {
       in.mark_bad();
     }
   }
@@ -346,6 +357,9 @@ std::string encode(const model::KeyspaceRecord& record) {
   const bool has_replication = record.replication.kind != model::ReplicationKind::consensus;
   if (version >= kKeyspaceWithCommitWait) {
     writer.varint(record.commit_wait_ms);
+    if (version >= kKeyspaceWithPipelineOrder) {
+      writer.u8(static_cast<std::uint8_t>(record.pipeline_order));
+    }
     writer.u8(has_replication ? 1 : 0);
   }
   if (has_replication) {
@@ -432,6 +446,7 @@ base::Status decode_directory_record(base::ByteView key, base::ByteView value,
                         (version == kKeyspaceWithHistory && is_keyspace) ||
                         (version == kKeyspaceWithReplication && is_keyspace) ||
                         (version == kKeyspaceWithCommitWait && is_keyspace) ||
+                        (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
                         (version == kShardWithAppointment && is_shard) ||
                         (version == kHeadWithSteps && key == kDirectoryHead);
   if (in.ok() && !is_known) {

@@ -126,6 +126,22 @@ TEST(Directory, ACommitWaitGoesWithAnyReplicationAndIsBounded) {
   }
 }
 
+TEST(Directory, APipelineOrderGoesWithAnyReplication) {
+  for (const auto kind : {model::ReplicationKind::consensus, model::ReplicationKind::chain}) {
+    model::KeyspaceRecord record = sample().keyspaces[0];
+    record.replication.kind = kind;
+    record.pipeline_order = model::PipelineOrder::connection;
+    EXPECT_EQ(encode(record)[0], 6);
+    const std::string key = directory_key(record.id);
+    model::Directory read;
+    ASSERT_TRUE(decode_directory_record(key, encode(record), read).has_value());
+    EXPECT_EQ(read.keyspaces.front(), record);
+    std::string unknown = encode(record);
+    unknown[unknown.size() - (kind == model::ReplicationKind::chain ? 12 : 2)] = 3;
+    EXPECT_FALSE(decode_directory_record(key, unknown, read).has_value());
+  }
+}
+
 TEST(Directory, AnotherReplicationThanConsensusHasAFormatOfItsOwn) {
   model::KeyspaceRecord record = sample().keyspaces[0];
   record.replication = {.kind = model::ReplicationKind::leaderless,

@@ -45,6 +45,19 @@ enum class CutPhase : std::uint8_t {
 // It is part of the five seconds that a command has.
 inline constexpr std::uint64_t kCommitWaitMsMax = 1000;
 
+// Which pipelined writes of one connection take effect in the order sent. Numbers are stored: never
+// re-used.
+enum class PipelineOrder : std::uint8_t {
+  implied = 0,     // by the database number: see implied_pipeline_order()
+  connection = 1,  // all of them
+  per_key = 2,     // those that share a key
+};
+
+// The order of a keyspace whose record stores none, as all records below cluster version 4.
+[[nodiscard]] constexpr PipelineOrder implied_pipeline_order(std::uint32_t database) {
+  return database < 16 ? PipelineOrder::connection : PipelineOrder::per_key;
+}
+
 struct KeyspaceRecord {
   KeyspaceId id;
   std::string name;            // for people, unique
@@ -62,8 +75,21 @@ struct KeyspaceRecord {
   std::string progress = {};  // of that phase, as the controller writes it
   Replication replication = {};
   std::string ring = {};  // of a leaderless one: who has what (leaderless/layout.h)
+  PipelineOrder pipeline_order = PipelineOrder::implied;
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };
+
+// Never `implied`.
+[[nodiscard]] constexpr PipelineOrder pipeline_order_of(const KeyspaceRecord& keyspace) {
+  return keyspace.pipeline_order == PipelineOrder::implied
+             ? implied_pipeline_order(keyspace.database)
+             : keyspace.pipeline_order;
+}
+
+// As operators write it.
+[[nodiscard]] constexpr const char* pipeline_order_name(const KeyspaceRecord& keyspace) {
+  return pipeline_order_of(keyspace) == PipelineOrder::connection ? "connection" : "per-key";
+}
 
 // A disk history of a node; another one has to be told everything anew.
 struct Holder {

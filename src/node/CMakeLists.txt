@@ -228,6 +228,7 @@ ostraka_module(
     open_transactions_test.cc
     sealing_transactions_test.cc
     peer_watch_test.cc
+    pipeline_order_test.cc
     placing_test.cc
     read_spread_test.cc
     redis_client_test.h

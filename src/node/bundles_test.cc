@@ -36,6 +36,9 @@ class Bundles : public RedisWorldTest {
 
 TEST_F(Bundles, ManyCommandsTakeFewSteps) {
   constexpr std::size_t kCommands = 24;
+  // Otherwise the connection's session would combine them before they could be bundled.
+  post(0, "keyspace/alter", R"({"name":"o","pipeline_order":"per-key"})");
+  scheduler_.run_until(scheduler_.now() + Duration::seconds(1));
   Lines commands;
   for (std::size_t i = 0; i < kCommands; ++i) {
     commands.push_back(fmt::format("MSET a{0} {0} b{0} {0}", i));

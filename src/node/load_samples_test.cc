@@ -36,6 +36,22 @@ TEST(LoadSample, HalvesTheLoadAndNotTheKeys) {
   EXPECT_EQ(sample.middle(all(Partition::range)), "x4");
 }
 
+TEST(LoadSample, CountsEveryKeyOfARunOfWrites) {
+  codec::CommandBuilder builder;
+  builder.add({.code = codec::OpCode::stage, .keyspace = model::kPartitionedFirst});
+  for (const char* key : {"first", "hot", "hot", "hot", "hot"}) {
+    builder.add({.code = codec::OpCode::set, .keyspace = model::kPartitionedFirst, .key = key});
+  }
+  const std::string run = builder.take();
+  LoadSample sample;
+  for (int i = 0; i < 1000; ++i) {
+    sample.note_write(run, Partition::range);
+  }
+  EXPECT_EQ(sample.hot_key(all(Partition::range)), "hot");
+  EXPECT_EQ(sample.take_further_keys(), 4000U);
+  EXPECT_EQ(sample.take_further_keys(), 0U);
+}
+
 TEST(LoadSample, SeesTheKeyBehindWhatRoutersPutInFront) {
   LoadSample sample;
   for (const codec::OpCode first : {codec::OpCode::follows, codec::OpCode::stage}) {

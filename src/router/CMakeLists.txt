@@ -29,6 +29,7 @@ ostraka_module(
     internal/leader_side.cc
     internal/one_round.cc
     internal/open_transaction.cc
+    internal/ordered_session.cc
     internal/read_path.cc
     internal/read_path_sessions.cc
     internal/read_scatter.cc
@@ -53,6 +54,7 @@ ostraka_module(
     internal/workspace_swap.cc
     internal/workspace_walk.cc
     internal/write_path.cc
+    internal/write_run.cc
     node_router.cc
     shard_map.cc
     waiting_room.cc
@@ -95,6 +97,7 @@ ostraka_module(
     internal/leader_side.h
     internal/one_round.h
     internal/open_transaction.h
+    internal/ordered_session.h
     internal/read_path.h
     internal/read_scatter.h
     internal/read_spread.h
@@ -117,6 +120,7 @@ ostraka_module(
     internal/home_script.h
     internal/write_path.h
     internal/write_queue_time.h
+    internal/write_run.h
   DEPS base model port codec protocol/core kv replica peer
   TESTS cluster_router_test.cc cluster_world_test.h frame_size_test.cc frames_test.cc
         committed_results_test.cc

@@ -5,6 +5,7 @@
 #include "router/internal/frames.h"
 #include "router/internal/janitor.h"
 #include "router/internal/open_transaction.h"
+#include "router/internal/ordered_session.h"
 #include "router/internal/shard_routers.h"
 #include "router/internal/sharded_context.h"
 #include "router/internal/sharded_waits.h"
@@ -123,6 +124,10 @@ NodeRouter& ClusterRouter::home() { return impl_->home; }
 
 std::unique_ptr<Session> ClusterRouter::open_session() {
   return std::make_unique<ClusterSession>(impl_->home, impl_->coordinator, impl_->leaderless);
+}
+
+std::unique_ptr<Session> ClusterRouter::open_ordered_session() {
+  return std::make_unique<OrderedSession>(open_session(), impl_->coordinator);
 }
 
 bool ClusterRouter::has_transactions() { return impl_->coordinator.is_available(); }

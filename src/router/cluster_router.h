@@ -59,6 +59,7 @@ class ClusterRouter final : public Router, public replica::SessionListener {
 
   // --- Router ---
   [[nodiscard]] std::unique_ptr<Session> open_session() override;
+  [[nodiscard]] std::unique_ptr<Session> open_ordered_session() override;
   [[nodiscard]] bool has_transactions() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_transaction() override;
   [[nodiscard]] std::unique_ptr<Transaction> begin_locking(

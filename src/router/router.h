@@ -3,7 +3,8 @@
 //
 // Promises: (1) effects and results of one Session keep program order, also over leader changes and
 // forwarding; (2) a write is done exactly once however often the node retries it, or its result is
-// an error whose certainty says so; (3) every call ends within its deadline. Bounds: bytes and
+// an error whose certainty says so; (3) every call ends within its deadline, which an ordered
+// session extends while earlier calls succeed. Bounds: bytes and
 // calls in flight per session and per node, how long writes wait; beyond: busy at once. Threads:
 // one reactor.
 #pragma once
@@ -79,6 +80,9 @@ class Call {
   base::Instant deadline;
   // When its command came, if that is not now: a commit wait counts from then.
   base::Instant began = base::Instant::never();
+  // More input of the same client has arrived: a write may wait for the end of the turn, to be
+  // committed together with it.
+  bool is_followed = false;
   bool in_log = false;  // the router's: a read that goes through the log
   Reached reached;      // set before complete(), of a call on a leaderless keyspace only
 
@@ -133,6 +137,9 @@ class Router {
   virtual ~Router() = default;
 
   [[nodiscard]] virtual std::unique_ptr<Session> open_session() = 0;
+  // As open_session(), and keeps the order of writes across the shards of keyspaces whose pipeline
+  // order asks for that.
+  [[nodiscard]] virtual std::unique_ptr<Session> open_ordered_session() { return open_session(); }
   // Whether a command may have keys anywhere: all members understand transactions over shards.
   [[nodiscard]] virtual bool has_transactions() { return false; }
   // Null without them.

@@ -241,7 +241,8 @@ def passed_time(node):
 
 def check_types_and_times(folder, source, target):
     order(source, "keyspace", "create", "kept", "--db", BANK, "--partition", "range",
-          "--split-at", "large:set", "--history", "1h", "--commit-wait", "1ms")
+          "--split-at", "large:set", "--history", "1h", "--commit-wait", "1ms",
+          "--pipeline-order", "per-key")
     order(source, "keyspace", "create", "plain", "--db", SLOTS, "--partition", "slots")
     order(source, "keyspace", "alter", 0, "--history", "1h")
     # Beyond a mebibyte values are restored in pieces.
@@ -266,6 +267,7 @@ def check_types_and_times(folder, source, target):
         shown = json.loads(order(target, "keyspace", "show", name, "--json"))
         assert shown["history_ms"] == 3_600_000, shown
     assert "commit wait: 1ms" in order(target, "keyspace", "show", "kept")
+    assert "pipeline order: per-key" in order(target, "keyspace", "show", "kept")
     with running(3) as larger:
         end(restore(folder, larger.nodes[0]), 0, "libraries of functions: 1")
         for database in (0, BANK, SLOTS):

@@ -70,6 +70,9 @@ void print_definition(const Json& keyspace) {
     return;
   }
   fmt::print("reads after READONLY: {}\n", cell(keyspace, "reads"));
+  // Servers that do not report the field keep the order per key.
+  fmt::print("pipeline order: {}\n",
+             keyspace.contains("pipeline_order") ? cell(keyspace, "pipeline_order") : "per-key");
   const std::uint64_t bytes = number(keyspace, "split_bytes");
   const std::uint64_t operations = number(keyspace, "split_ops");
   std::string limits = bytes == 0 ? "" : "larger than " + size_text(bytes);
@@ -96,6 +99,13 @@ void print_troubles(const Json& keyspace) {
 }
 
 }  // namespace
+
+void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order) {
+  app.add_option("--pipeline-order", order,
+                 "connection: pipelined writes become visible in the order sent; per-key: only "
+                 "those that share a key, which is faster (connection)")
+      ->check(CLI::IsMember({"connection", "per-key"}));
+}
 
 void KeyspaceChanges::declare(CLI::App& keyspace) {
   show_ = keyspace.add_subcommand("show",
@@ -125,6 +135,7 @@ void KeyspaceChanges::declare_alter() {
   declare_history(*alter_, history_ms_);
   declare_commit_wait(*alter_, commit_wait_ms_);
   alter_->add_option("--reads", reads_, kReadsHelp);
+  declare_pipeline_order(*alter_, pipeline_order_);
   CLI::Option* const partition = alter_->add_option(
       "--partition", partition_,
       "Of databases 0 to 15: range or slots cuts one into shards, whole puts it back");
@@ -208,6 +219,7 @@ int KeyspaceChanges::alter() {
   put("history_ms", history_ms_);
   put("commit_wait_ms", commit_wait_ms_);
   put("reads", reads_);
+  put("pipeline_order", pipeline_order_);
   put("partition", partition_);
   put("database", database_);
   put("new_name", new_name_);

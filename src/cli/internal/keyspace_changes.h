@@ -18,6 +18,8 @@ inline constexpr const char* kReadsHelp =
     "Which copy answers after READONLY: near (that of the node asked, else the leader's), "
     "round-robin, weighted, random, least-connections, weighted-least-connections, source, latency";
 
+void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order);
+
 class KeyspaceChanges {
  public:
   void declare(CLI::App& keyspace);
@@ -38,6 +40,7 @@ class KeyspaceChanges {
   std::optional<std::uint64_t> history_ms_;
   std::optional<std::uint64_t> commit_wait_ms_;
   std::optional<std::string> reads_;
+  std::optional<std::string> pipeline_order_;
   std::optional<std::string> partition_;
   std::optional<std::string> new_name_;
   std::optional<std::uint32_t> shards_;

@@ -35,6 +35,7 @@ void add_shard_fields(const backup::Restored& restored, nlohmann::ordered_json& 
   body["split_bytes"] = keyspace.split_bytes;
   body["split_ops"] = keyspace.split_ops;
   body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
+  body["pipeline_order"] = model::pipeline_order_name(keyspace);
   if (is_range) {
     body["split_at"] = restored.cuts;
   } else {
@@ -222,6 +223,25 @@ base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& ke
                   flags_for_fewer_nodes(keyspace, nodes), http_.address));
 }
 
+// Servers of earlier releases reject fields that they do not know. Such a field is left out when
+// its absence means the same to them.
+base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(const std::string& what,
+                                                              const backup::Restored& restored) {
+  nlohmann::ordered_json body = definition_of(restored);
+  auto answer = ask(what, body);
+  const auto drop_if_unknown = [&](const char* field) {
+    if (!answer.has_value() &&
+        answer.error().context.contains(fmt::format("'{}' is no field", field))) {
+      body.erase(field);
+      answer = ask(what, body);
+    }
+  };
+  if (restored.keyspace->pipeline_order == model::PipelineOrder::implied) {
+    drop_if_unknown("pipeline_order");
+  }
+  return answer;
+}
+
 base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
   if (!restored.keyspace.has_value()) {
     return {};
@@ -235,7 +255,7 @@ base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
     }
     std::string problem = backup::name_of(*restored.keyspace) + " does not serve yet";
     if (!there.has_value() && !is_ordered) {
-      const auto made = ask(is_cut ? "keyspace/alter" : "keyspace/create", definition_of(restored));
+      const auto made = order(is_cut ? "keyspace/alter" : "keyspace/create", restored);
       if (!made.has_value() && made.error().code != base::ErrorCode::busy) {
         return base::fail(made.error().code,
                           fmt::format("{} cannot be made: {}", backup::name_of(*restored.keyspace),

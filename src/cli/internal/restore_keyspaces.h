@@ -40,6 +40,8 @@ class RestoredKeyspaces {
   [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
 
  private:
+  [[nodiscard]] base::Result<nlohmann::ordered_json> order(const std::string& what,
+                                                           const backup::Restored& restored);
   [[nodiscard]] base::Status check_node_count(const model::KeyspaceRecord& keyspace);
   [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
                                                          const nlohmann::ordered_json& body);

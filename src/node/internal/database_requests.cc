@@ -137,6 +137,7 @@ base::Result<std::string> KeyspaceRequests::order_cut(const std::string& body,
   OSTRAKA_ASSIGN(KeyspaceDefinition definition,
                  definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
                                 parts_.store.members().size()));
+  OSTRAKA_TRY(fit_to_version(definition.record, /*is_new=*/true));
   if (definition.record.history_ms == 0) {
     definition.record.history_ms = static_cast<std::uint64_t>(home.state_machine().history_ms());
   }

@@ -37,10 +37,10 @@ constexpr std::array kReadSpreads{
 
 // A field that nobody knows is a typing error, not a wish to be passed over.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 13> kKnown{
-      "name",          "database",    "partition",     "replicas", "spread",
-      "prefer_leader", "split_bytes", "split_ops",     "shards",   "split_at",
-      "reads",         "history_ms",  "commit_wait_ms"};
+  constexpr std::array<std::string_view, 14> kKnown{
+      "name",          "database",    "partition",      "replicas",      "spread",
+      "prefer_leader", "split_bytes", "split_ops",      "shards",        "split_at",
+      "reads",         "history_ms",  "commit_wait_ms", "pipeline_order"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
       return wrong_field(fmt::format("'{}' is no field of a keyspace", key));
@@ -70,6 +70,19 @@ base::Result<std::uint64_t> history_of(const Json& json, std::uint64_t otherwise
   return number_field(json, "history_ms", otherwise, 0, codec::kPastMsMax);
 }
 
+base::Status read_pipeline_order(const Json& json, model::KeyspaceRecord& record) {
+  if (!json.contains("pipeline_order")) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::string name, text_field(json, "pipeline_order"));
+  if (name != "connection" && name != "per-key") {
+    return wrong_field("'pipeline_order' must be connection or per-key");
+  }
+  record.pipeline_order =
+      name == "connection" ? model::PipelineOrder::connection : model::PipelineOrder::per_key;
+  return {};
+}
+
 // What is not named stays.
 base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
   if (json.contains("spread")) {
@@ -92,6 +105,7 @@ base::Status read_policy(const Json& json, model::KeyspaceRecord& record) {
     }
     record.reads = known->second;
   }
+  OSTRAKA_TRY(read_pipeline_order(json, record));
   OSTRAKA_ASSIGN(record.history_ms, history_of(json, record.history_ms));
   OSTRAKA_ASSIGN(record.commit_wait_ms, number_field(json, "commit_wait_ms", record.commit_wait_ms,
                                                      0, model::kCommitWaitMsMax));
@@ -224,6 +238,25 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
   OSTRAKA_TRY(alter_replication(json, now));
   OSTRAKA_TRY(read_policy(json, now));
   return now;
+}
+
+base::Status settle_pipeline_order(model::KeyspaceRecord& record, model::ClusterVersion version,
+                                   bool is_new) {
+  using model::PipelineOrder;
+  const bool can_be_stored = version >= model::kClusterVersionPipelineOrder;
+  if (is_new && can_be_stored && record.pipeline_order == PipelineOrder::implied &&
+      record.replication.kind != model::ReplicationKind::leaderless) {
+    record.pipeline_order = PipelineOrder::connection;
+  }
+  if (record.pipeline_order == model::implied_pipeline_order(record.database)) {
+    record.pipeline_order = PipelineOrder::implied;
+  }
+  if (record.pipeline_order != PipelineOrder::implied && !can_be_stored) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "this pipeline order needs cluster version 4: every node must run a program "
+                      "that knows it, see --raise-version-after");
+  }
+  return {};
 }
 
 NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& definition,

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
+#include "model/cluster_version.h"
 #include "model/directory.h"
 
 #include <string>
@@ -36,6 +37,12 @@ struct KeyspaceDefinition {
 // also for what cannot change while the keyspace is there.
 [[nodiscard]] base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView json,
                                                                  model::KeyspaceRecord now);
+
+// Called before a record is stored. Gives a new keyspace with a log the order `connection`, unless
+// it names one or the cluster is too old, and stores no order that the database number implies, so
+// that older members can read the record. Errors: unsupported, below cluster version 4.
+[[nodiscard]] base::Status settle_pipeline_order(model::KeyspaceRecord& record,
+                                                 model::ClusterVersion version, bool is_new);
 
 // The keyspace with its shards, as they are added to the directory; `founders` has as many lists as
 // there are shards. Takes identifiers from `directory`.

@@ -123,9 +123,10 @@ std::string KeyspaceRequests::name_of(model::NodeId node) const {
 }
 
 // Older members could not read the record.
-base::Status KeyspaceRequests::check_version(const model::KeyspaceRecord& keyspace) const {
+base::Status KeyspaceRequests::fit_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
   const replica::Replica* home = parts_.store.find(model::kHomeShard);
   OSTRAKA_TRY(check_served(keyspace.replication, home->cluster_version()));
+  OSTRAKA_TRY(settle_pipeline_order(keyspace, home->cluster_version(), is_new));
   if (keyspace.commit_wait_ms != 0 &&
       home->cluster_version() < model::kClusterVersionTransactions) {
     return base::fail(base::ErrorCode::unsupported,
@@ -141,12 +142,13 @@ base::Status KeyspaceRequests::check_version(const model::KeyspaceRecord& keyspa
 }
 
 void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnReply on_reply) {
-  const auto definition = parse_keyspace(body, parts_.store.members().size());
+  auto definition = parse_keyspace(body, parts_.store.members().size());
   if (!definition.has_value()) {
     on_reply(std::unexpected(definition.error()));
     return;
   }
-  if (const base::Status known = check_version(definition->record); !known.has_value()) {
+  if (const base::Status known = fit_to_version(definition->record, /*is_new=*/true);
+      !known.has_value()) {
     on_reply(std::unexpected(known.error()));
     return;
   }
@@ -330,7 +332,7 @@ void KeyspaceRequests::alter(const std::string& body, ReadDirectory now, OnReply
     on_reply(std::unexpected(std::move(altered).error()));
     return;
   }
-  if (const base::Status known = check_version(*altered); !known.has_value()) {
+  if (const base::Status known = fit_to_version(*altered, /*is_new=*/false); !known.has_value()) {
     on_reply(std::unexpected(known.error()));
     return;
   }

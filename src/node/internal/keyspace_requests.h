@@ -102,7 +102,7 @@ class KeyspaceRequests {
   // What is being done to a shard, for people; empty: nothing.
   [[nodiscard]] std::string doing(model::ShardId shard, const model::Directory& directory) const;
   void await_leaders();
-  [[nodiscard]] base::Status check_version(const model::KeyspaceRecord& keyspace) const;
+  [[nodiscard]] base::Status fit_to_version(model::KeyspaceRecord& keyspace, bool is_new) const;
   [[nodiscard]] std::string name_of(model::NodeId node) const;
 
   Parts parts_;

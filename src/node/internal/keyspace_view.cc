@@ -154,6 +154,7 @@ Json definition_of(const model::KeyspaceRecord& keyspace) {
                   {"split_ops", keyspace.split_ops},
                   {"history_ms", keyspace.history_ms},
                   {"commit_wait_ms", keyspace.commit_wait_ms},
+                  {"pipeline_order", model::pipeline_order_name(keyspace)},
                   {"reads", text_of(keyspace.reads)}};
   model::for_each_field(keyspace.replication, [&definition](const char* field, const auto& value) {
     definition[field] = value;

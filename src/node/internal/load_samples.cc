@@ -20,9 +20,36 @@ void LoadSample::take(base::ByteView command, model::Partition partition) {
   if (operation.key.empty() || codec::is_about_shard(operation.code)) {
     return;
   }
+  keep(operation.key, partition);
+}
+
+void LoadSample::keep(base::ByteView key, model::Partition partition) {
   std::string& place = positions_[taken_++ % kKept];
   place.clear();
-  codec::append_position(place, partition, operation.key);
+  codec::append_position(place, partition, key);
+}
+
+void LoadSample::note_write(base::ByteView command, model::Partition partition) {
+  codec::CommandReader reader(command);
+  std::uint64_t keys = 0;
+  if (reader.operation_count() > 1) {
+    for (codec::Operation operation; reader.next(operation).value_or(false);) {
+      // The steps of transactions and the copying of a database are no load of clients.
+      if (operation.key.empty() || codec::is_step(operation.code) ||
+          codec::is_about_shard(operation.code) || operation.code == codec::OpCode::put_piece) {
+        continue;
+      }
+      ++keys;
+      if (++seen_ % kEvery == 0) {
+        keep(operation.key, partition);
+      }
+    }
+  }
+  if (keys == 0) {
+    note(command, partition);
+  } else {
+    further_keys_ += keys - 1;
+  }
 }
 
 void LoadSample::note_key(base::ByteView key, model::Partition partition) {

@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::node {
@@ -27,6 +28,11 @@ class LoadSample {
       take(command, partition);
     }
   }
+  // The same for a write. Each of its keys counts, because a run of pipelined writes arrives as
+  // one command.
+  void note_write(base::ByteView command, model::Partition partition);
+  // The keys beyond the first of each write, since the last call.
+  [[nodiscard]] std::uint64_t take_further_keys() { return std::exchange(further_keys_, 0); }
 
   // Any key of the shard, drawn evenly: what says where it is cut when it is large and little
   // asked.
@@ -48,10 +54,12 @@ class LoadSample {
   static constexpr std::size_t kKept = 128;
 
   void take(base::ByteView command, model::Partition partition);
+  void keep(base::ByteView key, model::Partition partition);
   // Sorted; none while they are too few to judge by.
   [[nodiscard]] std::vector<base::ByteView> asked_within(const model::ShardBounds& bounds) const;
 
   std::uint64_t seen_ = 0;
+  std::uint64_t further_keys_ = 0;
   std::array<std::string, kKept> positions_;  // the newest; a ring
   std::size_t taken_ = 0;
   static constexpr std::size_t kDraws = 15;

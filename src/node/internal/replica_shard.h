@@ -39,8 +39,9 @@ class ReplicaShard final : public router::Shard {
       return base::fail(base::ErrorCode::not_leader);
     }
     if (shard_ != model::kHomeShard) {
-      for (const base::ByteView command : commands) {
-        sample(*replica, command);
+      const std::optional<model::ShardBounds>& bounds = replica->state_machine().bounds();
+      for (std::size_t i = 0; bounds.has_value() && i < commands.size(); ++i) {
+        samples_[shard_].note_write(commands[i], bounds->partition);
       }
     }
     return replica->submit_commands(session, first_serial, acknowledged, commands);

@@ -40,9 +40,9 @@ constexpr std::array kFieldsOfKinds{
 };
 
 // They are about shards, their leaders and their logs.
-constexpr std::array kFieldsOfShards{"partition",   "shards",     "split_at",
-                                     "split_bytes", "split_ops",  "prefer_leader",
-                                     "reads",       "history_ms", "commit_wait_ms"};
+constexpr std::array kFieldsOfShards{"partition",      "shards",        "split_at", "split_bytes",
+                                     "split_ops",      "prefer_leader", "reads",    "history_ms",
+                                     "commit_wait_ms", "pipeline_order"};
 
 template <typename Choice>
 base::Status read_choice(const Json& json, const char* key, std::span<const std::string_view> names,

@@ -139,7 +139,8 @@ std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId
     const bool counts = passed >= kReportInterval / 2;
     const bool is_large = measure(shard, report, counts);
     if (counts) {
-      report.operations = (operations - before.operations) * 1000 /
+      const std::uint64_t further_keys = parts_.samples[shard].take_further_keys();
+      report.operations = (operations - before.operations + further_keys) * 1000 /
                           static_cast<std::uint64_t>(passed.as_milliseconds());
       before = {operations, now};
     } else if (const auto last = heard_.find(shard); last != heard_.end()) {

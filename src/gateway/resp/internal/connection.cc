@@ -29,7 +29,9 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
       parser_(server.options.connection.requests),
       pipeline_(pool),
       share_(std::in_place, server.memory, *this),
-      session_(server.router.open_session()) {
+      // Clients of Redis Cluster spread a pipeline over nodes, so they cannot rely on its order.
+      session_(server.options.cluster == nullptr ? server.router.open_ordered_session()
+                                                 : server.router.open_session()) {
   const base::Instant now = server_.executor.now();
   client_.id = id;
   client_.address = stream_->peer_address();
@@ -85,6 +87,7 @@ std::size_t Connection::on_bytes(base::ByteView bytes) {
     }
     request_ = base::ByteView(bytes.data() + used, parser_.consumed());
     used += parser_.consumed();
+    has_more_input_ = used < bytes.size();
     ++taken;
     if (!parser_.arguments().empty()) {
       dispatch(parser_.arguments());

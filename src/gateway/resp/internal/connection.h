@@ -225,7 +225,8 @@ class Connection final : public port::StreamHandler,
   std::string out_;                     // replies not yet given to the stream
   std::size_t largest_reply_ = 0;       // of the last ones: what each of the next may add
   codec::CommandBuilder builder_;
-  bool processing_ = false;  // on_bytes is on the stack: it flushes
+  bool processing_ = false;      // on_bytes is on the stack: it flushes
+  bool has_more_input_ = false;  // behind the request that was read last
   bool reading_stopped_ = false;
   bool is_paused_ = false;          // the next request waits for the end of a pause
   bool is_held_back_ = false;       // or for the command in front of it (Handler::holds_back)

@@ -386,6 +386,7 @@ void Connection::submit(Slot& slot, std::string command, bool read_only) {
   slot.read_only = read_only;
   slot.consistency = client_.consistency;
   slot.began = slot.started;
+  slot.is_followed = has_more_input_;
   slot.deadline = slot.started + server_.options.call_deadline;
   client_.note_last(slot.id, slot);
   submitted_ = &slot;

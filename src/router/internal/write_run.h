@@ -1,0 +1,29 @@
+// Chooses consecutive pipelined commands that can be committed as one command. They then become
+// visible at the same moment, so none is visible before an earlier one.
+// docs/design/0031-pipeline-order.md.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/time.h"
+#include "router/internal/coordinator.h"
+#include "router/router.h"
+
+#include <cstddef>
+#include <deque>
+
+namespace ostraka::router {
+
+struct QueuedCall {
+  Call* call = nullptr;
+  base::Instant since;      // when it began to wait
+  bool goes_alone = false;  // a run that contained it was rejected
+};
+
+// How many calls at the front of `queue`, which begins with a write, form one run: at least one.
+// At most `values_max` of their operations return stored values, whose size is not known yet.
+[[nodiscard]] std::size_t length_of_write_run(Coordinator& coordinator,
+                                              const std::deque<QueuedCall>& queue,
+                                              std::size_t values_max);
+
+}  // namespace ostraka::router
