@@ -38,6 +38,7 @@ ostraka_module(
     internal/leaderless_metrics.cc
     internal/load_samples.cc
     internal/local_checksums.cc
+    internal/log_progress.cc
     internal/lost_lines.cc
     internal/lost_shards.cc
     internal/member_changes.cc
@@ -77,6 +78,7 @@ ostraka_module(
     internal/stopping.cc
     internal/version_raise.cc
     internal/wildcard_address.cc
+    internal/written_shards.cc
     node.cc
     survivor.cc
     internal/adoption.cc
@@ -134,6 +136,7 @@ ostraka_module(
     internal/leaderless_metrics.h
     internal/load_samples.h
     internal/local_checksums.h
+    internal/log_progress.h
     internal/lost_lines.h
     internal/lost_shards.h
     internal/member_changes.h
@@ -177,6 +180,7 @@ ostraka_module(
     internal/voter_keeper.h
     internal/voter_plan.h
     internal/wildcard_address.h
+    internal/written_shards.h
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
        gateway/memory gateway/resp gateway/http leaderless
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
@@ -235,6 +239,7 @@ ostraka_module(
     redis_world_test.h
     removed_node_test.cc
     replication_definition_test.cc
+    reply_guarantees_test.cc
     shard_faults_test.cc
     shard_faults_test.h
     shard_metrics_test.cc

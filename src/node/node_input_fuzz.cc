@@ -6,6 +6,7 @@
 #include "base/one_of_test.h"
 #include "node/internal/admin_frame.h"
 #include "node/internal/check_verdict.h"
+#include "node/internal/log_progress.h"
 #include "node/internal/node_report.h"
 #include "node/internal/node_status.h"
 #include "node/internal/origin.h"
@@ -28,7 +29,12 @@ void comes_back(base::ByteView input, Decode decode) {
 }
 
 void request(base::ByteView input) { comes_back(input, node::decode_admin_request); }
-void reply(base::ByteView input) { comes_back(input, node::decode_admin_reply); }
+void reply(base::ByteView input) {
+  comes_back(input, node::decode_admin_reply);
+  const auto progress = node::decode_log_progress(input);
+  OSTRAKA_ASSERT(!progress.has_value() || input.size() == 8 * (2 + progress->followers.size()),
+                 "every byte belongs to a field");
+}
 void report(base::ByteView input) { comes_back(input, node::decode_node_report); }
 void join_reply(base::ByteView input) { comes_back(input, node::decode_join_reply); }
 

@@ -97,6 +97,7 @@ ostraka_module(
     internal/render_geo.cc
     internal/render_scores.cc
     internal/render_streams.cc
+    internal/replica_wait.cc
     internal/rights.cc
     internal/scan_cursor.cc
     internal/score_text.cc

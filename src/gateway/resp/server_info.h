@@ -4,12 +4,15 @@
 // Threads: called on the gateway's reactor; must not block.
 #pragma once
 
+#include "base/bytes.h"
 #include "base/result.h"
+#include "base/time.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
 #include "model/replication.h"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -91,6 +94,29 @@ struct ProcessNames {
   std::uint64_t process = 0;  // another one for each start of each node
 };
 
+// Remembers which shards one connection has written, for WAIT and OSTRAKA.LAST.
+class WriteTracker {
+ public:
+  WriteTracker() = default;
+  WriteTracker(const WriteTracker&) = delete;
+  WriteTracker& operator=(const WriteTracker&) = delete;
+  // Calls nobody.
+  virtual ~WriteTracker() = default;
+
+  // A command that may write is about to be submitted.
+  virtual void note(base::ByteView command) = 0;
+  // How many replicas besides the leader are known to have every acknowledged write.
+  [[nodiscard]] virtual std::uint32_t known_replicas() = 0;
+  // Whether await_replicas() may find more.
+  [[nodiscard]] virtual bool has_to_ask() = 0;
+  // Calls `done` in a later turn: when `wanted` replicas, or all there are, have every write, or at
+  // the deadline. Requires that the writes have ended and that no other wait is under way.
+  virtual void await_replicas(std::int64_t wanted, base::Instant deadline,
+                              std::move_only_function<void(std::uint32_t)> done) = 0;
+  // Of the last write, if it went to a chain: "all", "backups" or "primary".
+  [[nodiscard]] virtual std::string_view quorum_of_last_chain_write() = 0;
+};
+
 class ServerInfo {
  public:
   ServerInfo() = default;
@@ -113,6 +139,8 @@ class ServerInfo {
       model::KeyspaceId /*keyspace*/) {
     return model::Replication();
   }
+  // Null: ServerFacts::acknowledging_replicas holds for all writes.
+  [[nodiscard]] virtual std::unique_ptr<WriteTracker> track_writes() { return nullptr; }
   // Ends the scripts that run where this node leads; false: there is none.
   virtual bool kill_scripts() { return false; }
   // For INFO keyspace: of databases 0, 1, …, as far as that is known without walking now.

@@ -3,6 +3,7 @@
 #include "node/cluster.h"
 #include "node/internal/engine_choice.h"
 #include "node/internal/json_text.h"
+#include "node/internal/log_progress.h"
 #include "node/internal/wildcard_address.h"
 #include "replica/membership_target.h"
 
@@ -66,6 +67,15 @@ void Admin::execute(AdminRequest request, OnReply on_reply) {
 
 void Admin::ask_status(model::NodeId node, OnReply on_reply) {
   send_to(node, AdminRequest{.op = AdminOp::status}, kStatusLimit, std::move(on_reply));
+}
+
+void Admin::ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply) {
+  AdminRequest request{.op = AdminOp::status, .name = log_progress_request(shard)};
+  if (leader == parts_.self) {
+    run_here(request, std::move(on_reply));
+  } else {
+    send_to(leader, std::move(request), kStatusLimit, std::move(on_reply));
+  }
 }
 
 void Admin::ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply) {
@@ -166,7 +176,8 @@ void Admin::on_reply(model::NodeId from, base::ByteView body) {
 
 void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
   if (request.op == AdminOp::status) {
-    on_reply(local_status_());
+    on_reply(request.name.empty() ? local_status_()
+                                  : log_progress_reply(parts_.store, request.name));
     return;
   }
   if (request.op == AdminOp::shard_step) {

@@ -52,6 +52,8 @@ class Admin {
   void execute(AdminRequest request, OnReply on_reply);
   // The status that another node gives of itself.
   void ask_status(model::NodeId node, OnReply on_reply);
+  // How far the replicas of a shard have its log, as its leader knows (log_progress.h).
+  void ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply);
   // A change of a shard's group, by the node that leads it.
   void ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply);
   // About the node's own copies of shards that nobody leads.

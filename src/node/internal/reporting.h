@@ -9,6 +9,7 @@
 #include "node/internal/forming.h"
 #include "node/internal/node_context.h"
 #include "node/internal/node_status.h"
+#include "node/internal/written_shards.h"
 
 #include <functional>
 #include <optional>
@@ -30,6 +31,9 @@ class Reporting final : public gateway::resp::ServerInfo {
   [[nodiscard]] std::string_view consensus_engine() override { return node_.engine->name; }
   [[nodiscard]] std::optional<model::Replication> replication_of(
       model::KeyspaceId keyspace) override;
+  [[nodiscard]] std::unique_ptr<gateway::resp::WriteTracker> track_writes() override {
+    return track_written_shards(node_, log_progress_);
+  }
   bool kill_scripts() override;
   [[nodiscard]] std::vector<gateway::resp::DatabaseFacts> databases() override;
   [[nodiscard]] gateway::resp::ScriptFacts scripts() override;
@@ -47,6 +51,7 @@ class Reporting final : public gateway::resp::ServerInfo {
 
   NodeContext& node_;
   const Forming& forming_;
+  LogProgressQueries log_progress_{node_};
   // Of the home shard's log when somebody first asked; what stands there may raise the version.
   model::LogIndex end_at_start_;
   bool has_caught_up_ = false;

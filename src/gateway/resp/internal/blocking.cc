@@ -9,8 +9,8 @@
 namespace ostraka::gateway::resp {
 
 void Connection::execute_blocking(const CommandSpec& spec, EncodeFunction encode, Arguments words) {
-  codec::CommandBuilder unused;
-  Plan plan(unused);
+  codec::CommandBuilder trial;
+  Plan plan(trial);
   if (!encode(make_encode_context(server_, client_, spec.id), words, plan)) {
     answer_error(spec, plan.error());
     return;
@@ -23,6 +23,9 @@ void Connection::execute_blocking(const CommandSpec& spec, EncodeFunction encode
   slot.consistency = {};
   client_.note_last(spec.id, slot);
   client_.last.read_only = !may_write(spec.id);
+  if (may_write(spec.id)) {
+    client_.note_write(trial.take());
+  }
   blocked_ =
       &server_.blocked->begin(*this, client_, {.id = spec.id, .encode = encode, .words = words});
   blocked_slot_ = &slot;

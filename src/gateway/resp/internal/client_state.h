@@ -100,6 +100,7 @@ struct ClientState {
   // Stays when the session ends: calls in flight may point to it.
   std::unique_ptr<ClientSession> session;
   LastCommand last;
+  std::unique_ptr<WriteTracker> writes;  // null: the server tracks none
   TransactionState transaction;
   std::vector<WatchedKey> watched;
   std::unique_ptr<OpenTransaction> open;  // from OSTRAKA.BEGIN to its end
@@ -126,13 +127,22 @@ struct ClientState {
     consistency = wanted;
   }
   // The call is about to be submitted.
-  void note_last(CommandId command, const router::Call& call) {
+  void note_last(CommandId command, router::Call& call) {
+    call.reached = {};  // calls are reused, and only leaderless keyspaces set it
+    if (!call.read_only && !call.command.empty()) {
+      note_write(call.command.view());
+    }
     last = {.call = &call,
             .keyspace = database.keyspace,
             .id = command,
             .read_only = call.read_only,
             .kind = call.consistency.kind,
             .max_staleness = call.consistency.max_staleness};
+  }
+  void note_write(base::ByteView command) const {
+    if (writes != nullptr) {
+      writes->note(command);
+    }
   }
   void note_reached(const router::Call& call) {
     if (call.reached != router::Reached() && &call == last.call) [[unlikely]] {

@@ -40,6 +40,7 @@ Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& o
   client_.subscriptions.listener = this;
   client_.watcher = this;
   client_.holder = this;
+  client_.writes = server_.info.track_writes();
   client_.connected_at = now;
   client_.last_active = now;
   parser_.set_unauthenticated(!client_.authenticated);
@@ -454,6 +455,9 @@ void Connection::take_finished() {
   pipeline_.pop_finished(out_);
   for (Slot* slot = pipeline_.first(); slot != nullptr && !slot->postponed.empty();
        slot = pipeline_.first()) {
+    if (slot->id == CommandId::wait && begin_replica_wait(*slot)) [[unlikely]] {
+      break;
+    }
     const std::vector<base::ByteView> words(slot->postponed.begin(), slot->postponed.end());
     std::string reply;  // messages may come into out_ meanwhile
     codec::RespWriter writer(reply, slot->protocol);

@@ -181,6 +181,10 @@ class Connection final : public port::StreamHandler,
   void leave_blocked();
   [[nodiscard]] bool reads_for_its_end(std::size_t held) const;
 
+  // WAIT for replicas that acknowledge after the client was answered (replica_wait.cc).
+  // False: its arguments are wrong, which answer_wait() reports.
+  [[nodiscard]] bool begin_replica_wait(Slot& slot);
+
   // Output.
   // The place of a command that has begun, behind those before it.
   [[nodiscard]] Slot& begin_slot(CommandId id);

@@ -287,6 +287,10 @@ void Connection::execute(const CommandSpec& spec, Arguments words) {
     exec(spec);
   } else if (spec.id == CommandId::discard) {
     discard(spec);
+  } else if (spec.id == CommandId::wait && client_.writes != nullptr &&
+             client_.writes->has_to_ask()) {
+    postpone(spec, words);
+    take_finished();
   } else if (handler.in_turn && !pipeline_.empty()) {
     postpone(spec, words);
   } else if (handler.local != nullptr && handler.job == nullptr) {

@@ -43,6 +43,8 @@ class Table {
     local_in_turn(id, function);
     at(id).holds_back = true;
   }
+  // Only when the connection postpones it.
+  constexpr void holds_back(CommandId id) { at(id).holds_back = true; }
   [[nodiscard]] constexpr const Handlers& handlers() const { return handlers_; }
 
  private:
@@ -174,6 +176,7 @@ constexpr void add_local(Table& table) {
   table.local(CommandId::role, answer_role);
   table.local(CommandId::time, answer_time);
   table.local(CommandId::wait, answer_wait);
+  table.holds_back(CommandId::wait);
   table.local(CommandId::unwatch, answer_unwatch);
   table.local(CommandId::ostraka_begin, answer_begin);
   table.job(CommandId::ostraka_commit, make_commit_job);

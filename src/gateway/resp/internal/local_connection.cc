@@ -236,7 +236,9 @@ void answer_wait(LocalContext& context, Arguments words, RespWriter& reply) {
     reply.error("ERR timeout is negative");
   } else {
     // Replies leave in order, so every earlier write of this connection is acknowledged by now.
-    reply.integer(context.server.info.facts().acknowledging_replicas);
+    WriteTracker* const writes = context.client.writes.get();
+    reply.integer(writes == nullptr ? context.server.info.facts().acknowledging_replicas
+                                    : writes->known_replicas());
   }
 }
 

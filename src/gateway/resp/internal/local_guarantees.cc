@@ -107,12 +107,13 @@ void choose_session_means(LocalContext& context, Arguments words, codec::RespWri
   reply.simple("OK");
 }
 
-std::string_view quorum_of_last_write(const model::Replication& replication) {
+std::string_view quorum_of_last_write(const ClientState& client,
+                                      const model::Replication& replication) {
   switch (replication.kind) {
     case model::ReplicationKind::consensus:
       return "majority";
     case model::ReplicationKind::chain:
-      return "all";
+      return client.writes == nullptr ? "primary" : client.writes->quorum_of_last_chain_write();
     case model::ReplicationKind::leaderless:
       return "quorum";
     case model::ReplicationKind::primary_backup:
@@ -128,14 +129,15 @@ struct LastPromise {
   std::optional<base::Duration> staleness;  // none: unbounded
 };
 
-LastPromise promise_of_last(const LastCommand& last, const model::Replication& replication) {
+LastPromise promise_of_last(const ClientState& client, const model::Replication& replication) {
+  const LastCommand& last = client.last;
   if (replication.kind == model::ReplicationKind::leaderless) {
     return {.quorum = last.reached.stand_ins > 0 ? "sloppy" : "owners",
             .consistency = last.is_in_session ? "session" : "eventual",
             .staleness = std::nullopt};
   }
   if (!last.read_only || last.kind == ConsistencyKind::linearizable) {
-    return {.quorum = last.read_only ? "leader" : quorum_of_last_write(replication),
+    return {.quorum = last.read_only ? "leader" : quorum_of_last_write(client, replication),
             .consistency = last.is_of_snapshot ? "snapshot" : "linearizable",
             .staleness = last.is_of_snapshot ? std::nullopt : std::optional(base::Duration())};
   }
@@ -210,7 +212,7 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
   if (!promises) {
     return;
   }
-  const LastPromise promise = promise_of_last(last, *replication);
+  const LastPromise promise = promise_of_last(context.client, *replication);
   field("engine", replication->kind == model::ReplicationKind::consensus
                       ? context.server.info.consensus_engine()
                       : model::name_of(replication->kind));
