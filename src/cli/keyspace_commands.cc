@@ -143,11 +143,11 @@ class KeyspaceCommand final : public Command {
     if (!partition_.empty()) {
       body["partition"] = partition_;
     }
-    if (replicas_ != 0) {
-      body["replicas"] = replicas_;
+    if (replicas_.has_value()) {
+      body["replicas"] = *replicas_;
     }
-    if (shards_ != 0) {
-      body["shards"] = shards_;
+    if (shards_.has_value()) {
+      body["shards"] = *shards_;
     }
     if (split_bytes_.has_value()) {
       body["split_bytes"] = *split_bytes_;
@@ -162,7 +162,7 @@ class KeyspaceCommand final : public Command {
       body["commit_wait_ms"] = commit_wait_ms_.value_or(0);
     }
     if (!split_at_.empty()) {
-      body["split_at"] = split_at_;
+      body["split_at"] = keys_to_json(split_at_);
     }
     if (!spread_.empty()) {
       body["spread"] = spread_;
@@ -229,8 +229,8 @@ class KeyspaceCommand final : public Command {
   std::string name_;
   std::uint32_t database_ = 0;
   std::string partition_;
-  std::uint32_t replicas_ = 0;
-  std::uint32_t shards_ = 0;
+  std::optional<std::uint32_t> replicas_;
+  std::optional<std::uint32_t> shards_;
   std::vector<std::string> split_at_;
   std::optional<std::uint64_t> split_bytes_;
   std::optional<std::uint64_t> split_ops_;
@@ -299,7 +299,7 @@ class ShardCommand final : public Command {
     }
     Json body{{"shard", shard_}};
     if (!at_.empty()) {
-      body["at"] = at_;
+      body["at"] = key_to_json(at_);
     }
     Json answer;
     const int code = ask(

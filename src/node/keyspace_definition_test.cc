@@ -39,6 +39,25 @@ TEST(KeyspaceDefinition, ARangeIsCutWhereItIsSaid) {
   EXPECT_GT(directory.next_keyspace, added.record.id);
 }
 
+TEST(KeyspaceDefinition, ACutMayHaveAnyBytes) {
+  const std::string fields = R"({"name":"a","database":17,"partition":"range","split_at":)";
+  const auto definition = parse_keyspace(fields + R"([[109,255,0],"m"]})", 3);
+  ASSERT_TRUE(definition.has_value()) << definition.error().context;
+  EXPECT_EQ(definition->cuts, (std::vector<std::string>{"m", std::string("m\xff\0", 3)}));
+  for (const char* wrong : {"[[256]]}", "[[-1]]}", "[[]]}", "[7]}", R"("m"})"}) {
+    EXPECT_FALSE(parse_keyspace(fields + wrong, 3).has_value()) << wrong;
+  }
+}
+
+TEST(KeyspaceDefinition, OnlyARestoredKeyspaceMayBeNamedLikeADatabase) {
+  EXPECT_FALSE(parse_keyspace(R"({"name":"0","database":17})", 3).has_value());
+  EXPECT_FALSE(parse_keyspace(R"({"name":"15","database":17})", 3).has_value());
+  EXPECT_TRUE(parse_keyspace(R"({"name":"16","database":17})", 3).has_value());
+  const auto restored = parse_keyspace(R"({"name":"0","database":17,"restored":true})", 3);
+  ASSERT_TRUE(restored.has_value());
+  EXPECT_TRUE(alter_keyspace(R"({"name":"0","replicas":5})", restored->record).has_value());
+}
+
 TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
   model::KeyspaceRecord record;
   record.name = "a";

@@ -100,6 +100,20 @@ void print_troubles(const Json& keyspace) {
 
 }  // namespace
 
+Json key_to_json(const std::string& key) {
+  const Json text = key;
+  const bool survives = Json::parse(to_body(text), nullptr, /*allow_exceptions=*/false) == text;
+  return survives ? text : Json(std::vector<std::uint8_t>(key.begin(), key.end()));
+}
+
+Json keys_to_json(const std::vector<std::string>& keys) {
+  Json list = Json::array();
+  for (const std::string& key : keys) {
+    list.push_back(key_to_json(key));
+  }
+  return list;
+}
+
 void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order) {
   app.add_option("--pipeline-order", order,
                  "connection: pipelined writes become visible in the order sent; per-key: only "
@@ -225,7 +239,7 @@ int KeyspaceChanges::alter() {
   put("new_name", new_name_);
   put("shards", shards_);
   if (!split_at_.empty()) {
-    body["split_at"] = split_at_;
+    body["split_at"] = keys_to_json(split_at_);
   }
   if (spread_.has_value()) {
     body["spread"] =

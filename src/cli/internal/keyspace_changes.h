@@ -18,6 +18,10 @@ inline constexpr const char* kReadsHelp =
     "Which copy answers after READONLY: near (that of the node asked, else the leader's), "
     "round-robin, weighted, random, least-connections, weighted-least-connections, source, latency";
 
+// A JSON string if the key is UTF-8, else the list of its bytes: a string would lose them.
+[[nodiscard]] nlohmann::ordered_json key_to_json(const std::string& key);
+[[nodiscard]] nlohmann::ordered_json keys_to_json(const std::vector<std::string>& keys);
+
 void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order);
 
 class KeyspaceChanges {

@@ -61,6 +61,7 @@ nlohmann::ordered_json definition_of(const backup::Restored& restored) {
   } else {
     body["new_name"] = keyspace.name;
   }
+  body["restored"] = true;  // its name may be one that new keyspaces cannot have
   return body;
 }
 
@@ -239,6 +240,7 @@ base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(const std::string&
   if (restored.keyspace->pipeline_order == model::PipelineOrder::implied) {
     drop_if_unknown("pipeline_order");
   }
+  drop_if_unknown("restored");
   return answer;
 }
 

@@ -10,6 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -33,6 +34,22 @@ namespace ostraka::node {
     return wrong_field(fmt::format("'{}' must be a number from {} to {}", key, least, most));
   }
   return at->get<std::uint64_t>();
+}
+
+// A key is a string or, because JSON strings cannot hold arbitrary bytes, a list of numbers from 0
+// to 255. None: it is neither.
+[[nodiscard]] inline std::optional<std::string> key_from_json(const nlohmann::ordered_json& json) {
+  if (!json.is_array()) {
+    return json.is_string() ? std::optional(json.get<std::string>()) : std::nullopt;
+  }
+  std::string key;
+  for (const nlohmann::ordered_json& byte : json) {
+    if (!byte.is_number_unsigned() || byte.get<std::uint64_t>() > 0xffU) {
+      return std::nullopt;
+    }
+    key.push_back(static_cast<char>(byte.get<std::uint64_t>()));
+  }
+  return key;
 }
 
 // Empty when it is left out.

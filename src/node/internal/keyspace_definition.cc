@@ -37,10 +37,10 @@ constexpr std::array kReadSpreads{
 
 // A field that nobody knows is a typing error, not a wish to be passed over.
 base::Status check_fields(const Json& json) {
-  constexpr std::array<std::string_view, 14> kKnown{
-      "name",          "database",    "partition",      "replicas",      "spread",
-      "prefer_leader", "split_bytes", "split_ops",      "shards",        "split_at",
-      "reads",         "history_ms",  "commit_wait_ms", "pipeline_order"};
+  constexpr std::array<std::string_view, 15> kKnown{
+      "name",          "database",    "partition",      "replicas",       "spread",
+      "prefer_leader", "split_bytes", "split_ops",      "shards",         "split_at",
+      "reads",         "history_ms",  "commit_wait_ms", "pipeline_order", "restored"};
   for (const auto& [key, value] : json.items()) {
     if (std::ranges::find(kKnown, key) == kKnown.end() && !is_replication_field(key)) {
       return wrong_field(fmt::format("'{}' is no field of a keyspace", key));
@@ -64,6 +64,34 @@ base::Result<std::vector<std::string>> list_of(const Json& json, const char* key
     list.push_back(item.get<std::string>());
   }
   return list;
+}
+
+base::Result<std::vector<std::string>> keys_of(const Json& json, const char* field) {
+  std::vector<std::string> keys;
+  const auto list = json.find(field);
+  if (list == json.end()) {
+    return keys;
+  }
+  for (const Json& item : *list) {
+    if (std::optional<std::string> key = key_from_json(item)) {
+      keys.push_back(*std::move(key));
+    }
+  }
+  if (!list->is_array() || keys.size() != list->size()) {
+    return wrong_field(
+        fmt::format("'{}' must be a list of keys, each a string or a list of bytes", field));
+  }
+  return keys;
+}
+
+// Admin commands take these numbers for databases 0 to 15, which such a name would hide.
+bool is_number_of_first_database(const std::string& name) {
+  for (std::uint32_t number = 0; number < router::kWholeDatabases; ++number) {
+    if (name == std::to_string(number)) {
+      return true;
+    }
+  }
+  return false;
 }
 
 base::Result<std::uint64_t> history_of(const Json& json, std::uint64_t otherwise) {
@@ -122,7 +150,7 @@ base::Status read_cuts(const Json& json, std::size_t nodes, KeyspaceDefinition& 
       return wrong_field(
           "'shards' is for slots; of a range say with 'split_at' at which keys it is cut");
     }
-    OSTRAKA_ASSIGN(definition.cuts, list_of(json, "split_at"));
+    OSTRAKA_ASSIGN(definition.cuts, keys_of(json, "split_at"));
     std::ranges::sort(definition.cuts);
     const bool distinct = std::ranges::adjacent_find(definition.cuts) == definition.cuts.end();
     if (!distinct || (!definition.cuts.empty() && definition.cuts.front().empty())) {
@@ -183,6 +211,11 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   if (!is_valid_name(record.name)) {
     return wrong_field("'name' must be 1 to 64 letters, digits, '.', '_' or '-'");
   }
+  // Earlier releases allowed such names, and their backups must still be restored.
+  if (is_number_of_first_database(record.name) && json.value("restored", Json()) != true) {
+    return wrong_field(
+        "'name' must not be a number from 0 to 15: those name the databases 0 to 15");
+  }
   OSTRAKA_ASSIGN(const std::uint64_t database,
                  number_field(json, "database", 0, router::kWholeDatabases, kDatabaseMax));
   if (database == 0) {
@@ -224,7 +257,8 @@ base::Result<model::KeyspaceRecord> alter_keyspace(base::ByteView text, model::K
     const char* why;
   };
   for (const Fixed& each :
-       {Fixed{"partition", "keys lie by it; create another keyspace and copy them"},
+       {Fixed{"restored", "it is for the beginning"},
+        Fixed{"partition", "keys lie by it; create another keyspace and copy them"},
         Fixed{"database", "clients use it; drop the keyspace to free the number"},
         Fixed{"shards", "it is for the beginning; 'ostraka shard split' cuts further"},
         Fixed{"split_at", "it is for the beginning; 'ostraka shard split' cuts further"}}) {

@@ -1,6 +1,7 @@
 // The requests about single shards.
 #include "codec/position.h"
 #include "node/internal/appointed_shards.h"
+#include "node/internal/definition_fields.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 #include "node/internal/keyspace_requests.h"
@@ -105,8 +106,8 @@ void KeyspaceRequests::split(const std::string& body, ReadDirectory now, OnReply
     const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), slot);
     position = error == std::errc() && end == text.data() + text.size() ? codec::slot_begin(slot)
                                                                         : std::string();
-  } else if (parent->bounds.partition == model::Partition::range && at->is_string()) {
-    position = at->get<std::string>();
+  } else if (parent->bounds.partition == model::Partition::range) {
+    position = key_from_json(*at).value_or("");
   }
   if (position <= parent->bounds.lower || !parent->bounds.holds(position)) {
     refuse(base::ErrorCode::invalid_argument,
