@@ -62,8 +62,9 @@ class Draw {
       return;
     }
     databases_.push_back(database);
-    const std::string_view partition =
-        one_of<std::string_view>({"range split_at=register3,register6", "range", "slots shards=3"});
+    std::string partition(one_of<std::string_view>(
+        {"range split_at=register3,register6", "range", "slots shards=3"}));
+    partition += prng_.chance(1, 3) ? " pipeline_order=per-key" : "";
     if (kind == 4) {
       line("{} {} replication=chain replicas=3", start, partition);
     } else if (kind == 3) {
