@@ -9,6 +9,7 @@ endfunction()
 ostraka_style_test(check ${Python3_EXECUTABLE} tools/tidy/style_check.py --manifest
                    ${CMAKE_BINARY_DIR}/ostraka_manifest.txt)
 ostraka_style_test(check_self_test ${Python3_EXECUTABLE} tools/tidy/style_check_test.py)
+ostraka_style_test(clang_tidy_self_test ${Python3_EXECUTABLE} tools/tidy/clang_tidy_test.py)
 ostraka_style_test(include_graph ${Python3_EXECUTABLE} tools/include_graph.py --manifest
                    ${CMAKE_BINARY_DIR}/ostraka_manifest.txt --dot
                    ${CMAKE_BINARY_DIR}/include_graph.dot)
@@ -28,5 +29,5 @@ set_tests_properties(style.javascript PROPERTIES SKIP_RETURN_CODE 77)
 
 add_custom_target(
   tidy
-  COMMAND ${CMAKE_SOURCE_DIR}/tools/tidy/clang_tidy.sh --build ${CMAKE_BINARY_DIR} --all
+  COMMAND ${CMAKE_SOURCE_DIR}/tools/tidy/clang_tidy.py --build ${CMAKE_BINARY_DIR} --all
   USES_TERMINAL VERBATIM)
