@@ -22,7 +22,7 @@ def check_labels(node):
     assert stored("note=x,y", "zone=b") == {"note": "x,y", "zone": "b"}
     for shown in (ostraka(node, "node", "label", "n1", "note=\x1b[2J\n\u009bé"),
                   ostraka(node, "node", "list")):
-        assert r"note=\x1b[2J\x0a\xc2\x9bé" in shown, shown
+        assert r"note=\x1b[2J\n\xc2\x9bé" in shown, shown
 
 
 def check_removal(cluster):
