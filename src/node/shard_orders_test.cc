@@ -277,7 +277,7 @@ TEST_F(ShardOrdersTest, AMergeThatAPinCancelsIsListedAsFailed) {
 TEST_F(ShardOrdersTest, ANodeWithAFullDiskIsNotMadeLeader) {
   start_four();
   const std::size_t full = (leads() + 1) % 3;
-  machines_[full]->disk.set_capacity(machines_[full]->disk.used_bytes());
+  machines_[full]->disk->set_capacity(machines_[full]->disk->used_bytes());
   run_until([] { return false; }, Duration::seconds(3));
   EXPECT_EQ(add(leads(), 17, "key0", 0), 1);
   run_until([] { return false; }, Duration::seconds(3));
