@@ -135,9 +135,9 @@ class EngineRollbackTest : public KeyspacesTest {
     create_range();
     checkpoint_all();
     fill(17, kKeyCount);
-    split();
-    const std::size_t victim = bystander();
     await_housekeeping();
+    split();  // three seconds later the changed directory causes a checkpoint
+    const std::size_t victim = bystander();
     isolate(victim);
     leave_behind(victim, "key7");
     roll_back(victim);
@@ -215,11 +215,11 @@ TEST_F(EngineRollbackTest, AChildKeepsItsLogWhenOnlyItsParentGetsASnapshot) {
   create_range();
   checkpoint_all();
   fill(17, kKeyCount);
+  await_housekeeping();
   split();
   ASSERT_EQ(add(0, 17, "key7", 1), 9);
   const std::size_t victim = bystander();
   const std::size_t other = (victim + 1) % 3;
-  await_housekeeping();
   isolate(victim);
   leave_behind(victim, "key1");
   roll_back(victim);
@@ -305,6 +305,7 @@ TEST_F(EngineRollbackTest, TheAnnouncedClusterVersionNeverGoesBack) {
   const std::size_t node = bystander();
   await_housekeeping();
   roll_back(node);
+  wait(kReopening);
   load_as_after_failed_apply(node, model::kHomeShard);
   ASSERT_EQ(replica(node)->cluster_version(), model::kClusterVersionFirst);
   wait(Duration::seconds(2));

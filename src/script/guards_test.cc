@@ -27,8 +27,9 @@ class Guards : public ::testing::Test {
  protected:
   std::string answer_of(const std::string& text, const std::string& function = {}) {
     const std::string digest = base::sha1_hex(text);
-    const auto script = interpreter_->begin(
-        {.text = text, .digest = digest, .function = function, .keys = {}, .arguments = {}}, host_);
+    const port::ScriptProgram call{
+        .text = text, .digest = digest, .function = function, .keys = {}, .arguments = {}};
+    const auto script = interpreter_->begin(call, host_);
     while (!script->advance()) {
     }
     return script->take_answer();
