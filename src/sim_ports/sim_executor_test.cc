@@ -77,6 +77,17 @@ TEST_F(SimExecutorTest, APausedProcessRunsLaterAndItsClockGoesOn) {
   EXPECT_EQ(log, "t");
 }
 
+TEST_F(SimExecutorTest, APauseThatIsShortenedKeepsTheOrderOfEvents) {
+  const Instant start = scheduler.now();
+  scheduler.pause(executor->owner(), start + Duration::milliseconds(100));
+  scheduler.schedule(start + Duration::milliseconds(1), executor->owner(), [this] { log += "a"; });
+  run_for(Duration::milliseconds(10));
+  scheduler.pause(executor->owner(), start + Duration::milliseconds(20));
+  scheduler.schedule(start + Duration::milliseconds(15), executor->owner(), [this] { log += "b"; });
+  run_for(Duration::milliseconds(20));
+  EXPECT_EQ(log, "ab");
+}
+
 TEST_F(SimExecutorTest, AFastClockReachesItsDeadlineEarlier) {
   clock.set_rate(scheduler.now(), 2000);
   auto timer = executor->make_timer([this] { log += "t"; });

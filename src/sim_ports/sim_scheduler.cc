@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace ostraka::sim_ports {
@@ -19,7 +20,21 @@ void SimScheduler::kill(OwnerId owner) {
 bool SimScheduler::is_alive(OwnerId owner) const { return owners_.at(owner.value()).alive; }
 
 void SimScheduler::pause(OwnerId owner, base::Instant until) {
-  owners_.at(owner.value()).paused_until = until;
+  const base::Instant before = std::exchange(owners_.at(owner.value()).paused_until, until);
+  if (before <= std::max(until, now_)) {
+    return;
+  }
+  // The pause ends earlier. Events that wait for its former end must not run after later ones: a
+  // stream would deliver its bytes out of order.
+  std::priority_queue<Due> retimed;
+  for (; !queue_.empty(); queue_.pop()) {
+    Due due = queue_.top();
+    if (events_[due.slot].owner == owner && events_[due.slot].is_deferred) {
+      due.at = std::max(until, now_);
+    }
+    retimed.push(due);
+  }
+  queue_ = std::move(retimed);
 }
 
 void SimScheduler::schedule(base::Instant at, OwnerId owner, port::Closure closure,
@@ -66,6 +81,7 @@ bool SimScheduler::pass_over() {
   }
   if (owner.paused_until > due.at) {
     pop();
+    events_[due.slot].is_deferred = true;
     queue_.push(Due{owner.paused_until, due.sequence, due.slot});
     return true;
   }

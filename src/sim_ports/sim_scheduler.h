@@ -69,6 +69,7 @@ class SimScheduler {
     OwnerId owner;
     port::Closure closure;
     const char* what = nullptr;
+    bool is_deferred = false;  // by a pause of its owner
   };
   struct Owner {
     bool alive = true;
