@@ -76,6 +76,17 @@ TEST_F(LeaderlessFaults, AWriteAtAPausedOwnerNeverReplacesTheClientsNextWrite) {
   }
 }
 
+TEST_F(LeaderlessFaults, AForwardedReadEndsOverLongLinks) {
+  begin(5, R"(,"read_quorum":2,"write_quorum":2)");
+  const Route route = forwarded_key();
+  for (const auto& from : machines_) {
+    for (const auto& to : machines_) {
+      fabric_.slow(from->name, to->name, Duration::milliseconds(from == to ? 0 : 150));
+    }
+  }
+  EXPECT_EQ(say(0, "GET " + route.key), "0");
+}
+
 TEST_F(LeaderlessFaults, AnIncrementThatIsForwardedAgainCountsOnce) {
   begin(5);
   const Route route = forwarded_key();

@@ -2,6 +2,7 @@
 #include "base/assert.h"
 #include "leaderless/internal/coordinator.h"
 #include "leaderless/internal/key_walk.h"
+#include "model/cluster_version.h"
 
 #include <algorithm>
 
@@ -15,7 +16,6 @@ constexpr std::uint64_t kByteValues = 256;
 constexpr base::Duration kWriteLease = base::Duration::milliseconds(800);
 // The holder gives up this fraction of a lease, since the two clocks may run at different rates.
 constexpr std::int64_t kLeaseDriftParts = 16;
-constexpr model::ClusterVersion kClusterVersionWriteLeases{4};
 
 // The cause is that owner's own disk or load, so another owner may succeed.
 bool is_local_to_owner(base::ErrorCode code) {
@@ -82,7 +82,7 @@ void Coordinator::forward(At at, const Keyspace& keyspace, model::NodeId to) {
   Run& run = at->second;
   OSTRAKA_ASSERT(!run.request.is_forwarded && to != context_.self(), "a request makes one hop");
   const bool needs_lease = may_write(run.request) && context_.environment.host.cluster_version() >=
-                                                         kClusterVersionWriteLeases;
+                                                         model::kClusterVersionForwardLeases;
   run.phase = Phase::forwarded;
   run.forwarding = {.to = to,
                     .needs_lease = needs_lease,
@@ -145,7 +145,10 @@ void Coordinator::look_at_forwarded(At at) {
     give_up(at, {base::ErrorCode::no_quorum, {}});
   } else if (forwarding.is_lost || !context_.liveness.is_live(forwarding.to)) {
     on_coordinator_lost(at);
-  } else if (is_overdue && !may_write(run.request)) {
+  } else if (is_overdue && !may_write(run.request) &&
+             context_.now() - run.asked_at >= (run.asked_at - run.began) * 2) {
+    // A new attempt discards the answer to this one. So each waits longer than the one before, or a
+    // read whose two round trips exceed kAskAgain would never end.
     begin(at);
   }
 }
