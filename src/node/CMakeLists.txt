@@ -237,6 +237,7 @@ ostraka_module(
     read_spread_test.cc
     redis_client_test.h
     redis_world_test.h
+    removal_guard_test.cc
     removed_node_test.cc
     replication_definition_test.cc
     reply_guarantees_test.cc

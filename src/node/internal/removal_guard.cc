@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 
 namespace ostraka::node {
 namespace {
@@ -33,6 +34,10 @@ std::string need_of_appointed(const Removal& removal, const model::ShardRecord& 
 
 std::string need_of_consensus(const Removal& removal, const placement::ShardPicture& shard,
                               std::size_t replicas_wanted) {
+  if (shard.leader.is_none()) {  // the picture then counts every holder as a voter
+    return fmt::format("'{}' has a copy of shard {}, which has no leader", removal.member.name,
+                       shard.id.value());
+  }
   const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter);
   const auto left = std::ranges::count_if(shard.replicas, [&removal](const auto& replica) {
     return replica.voter && removal.staying.contains(replica.node);
@@ -40,6 +45,12 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardPict
   if (votes(shard, removal.member.id) && 2 * left <= voters) {
     return fmt::format("without '{}' shard {} would have {} of its {} copies, which is no majority",
                        removal.member.name, shard.id.value(), left, voters);
+  }
+  // In a joint configuration the picture has the voters of both halves, and each needs a majority.
+  if (votes(shard, removal.member.id) && replicas_wanted > 1 &&
+      std::cmp_greater_equal(2 * (voters - left), replicas_wanted)) {
+    return fmt::format("the voters of shard {} are changing, and it needs '{}' for a majority",
+                       shard.id.value(), removal.member.name);
   }
   // The picture is up to a second old, and a change of voters may be under way.
   if (voters == 1 || replicas_wanted == 1) {

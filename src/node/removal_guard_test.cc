@@ -1,0 +1,60 @@
+#include "node/internal/removal_guard.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <initializer_list>
+#include <string>
+
+namespace ostraka::node {
+namespace {
+
+// Node 3 is to be removed from a cluster of five, of which node 4 is lost.
+class RemovalGuard : public ::testing::Test {
+ protected:
+  void describe(std::uint8_t replicas, std::initializer_list<std::uint32_t> voters) {
+    directory_.keyspaces.emplace_back().replicas = replicas;
+    directory_.shards.emplace_back();
+    picture_.shards.emplace_back().leader = model::NodeId(*voters.begin());
+    for (std::uint32_t id = 1; id <= 5; ++id) {
+      picture_.nodes.push_back({.id = model::NodeId(id)});
+      directory_.shards[0].holders.emplace_back().node = model::NodeId(id);
+    }
+    for (const std::uint32_t id : voters) {
+      picture_.shards[0].replicas.push_back({.node = model::NodeId(id)});
+    }
+  }
+  [[nodiscard]] std::string objection() const {
+    model::Member member;
+    member.id = model::NodeId(3);
+    return removal_objection(member, directory_, picture_, {model::NodeId(4)}, {});
+  }
+
+  model::Directory directory_;
+  placement::Picture picture_;
+};
+
+TEST_F(RemovalGuard, AllowsTwoOfFiveVotersToGo) {
+  describe(5, {1, 2, 3, 4, 5});
+  EXPECT_EQ(objection(), "");
+}
+
+TEST_F(RemovalGuard, KeepsAMajorityInBothHalvesOfAJointConfiguration) {
+  describe(3, {1, 2, 3, 4, 5});
+  EXPECT_THAT(objection(), ::testing::HasSubstr("are changing"));
+}
+
+TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
+  describe(5, {1, 2, 3, 4, 5});
+  picture_.shards[0].leader = {};
+  EXPECT_THAT(objection(), ::testing::HasSubstr("has no leader"));
+}
+
+TEST_F(RemovalGuard, KeepsAHolderThatMayBecomeTheOnlyVoter) {
+  describe(1, {1});
+  EXPECT_THAT(objection(), ::testing::HasSubstr("about to hold the only replica"));
+}
+
+}  // namespace
+}  // namespace ostraka::node
