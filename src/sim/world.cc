@@ -441,9 +441,12 @@ void World::on_fatal(const std::string& who, const base::Error& reason) {
     if (machine(who).owner() != life || machine(who).disk().is_dead()) {
       return;  // another life, or about to lose power
     }
+    // As in start(): a node that joins needs room, and its supervisor starts it again.
+    const bool cannot_join =
+        reason.code == base::ErrorCode::disk_full && machine(who).node()->store() == nullptr;
     crash(who, CrashKind::process);
     mark("process_ended_itself");
-    if (reason.code == base::ErrorCode::io_error) {
+    if (reason.code == base::ErrorCode::io_error || cannot_join) {
       start_later(who);
       return;
     }
