@@ -70,6 +70,7 @@ class NamedFile final : public rocksdb::FSRandomAccessFileOwnerWrapper {
   const Name name_;
 };
 
+// NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the text in an IOStatus
 class MergeOutput final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   MergeOutput(std::unique_ptr<rocksdb::FSWritableFile> file, std::string path,
@@ -185,6 +186,7 @@ class Files final : public rocksdb::FileSystemWrapper {
     return target()->NewWritableFile(path, options, file, debug);
   }
 };
+// NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 }  // namespace
 
