@@ -94,6 +94,9 @@ def check_users(node, redis, http):
     restore = ["backup", "restore", str(top / "backup"), "--db", "18", "--endpoint", redis, *app,
                "--http", http]
     expect_refusal(restore, USAGE, "--http-password-file")
+    (top / "padded").write_text("wrong \n")
+    _, _, errors = run(*restore, "--http-password-file", str(top / "padded"))
+    assert "warning: --http-password-file" in errors, errors
     printed(*restore, "--http-password-file", str(top / "admin"))
     assert printed("get", "k", "--db", "18", "--endpoint", redis, *app) == "kept\n"
 

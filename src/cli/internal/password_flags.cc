@@ -7,22 +7,22 @@
 namespace ostraka::cli {
 namespace {
 
-void add_secret(CLI::App& app, const std::string& flag, const std::string& variable,
+void add_secret(CLI::App& app, const char* flag, const std::string& variable,
                 const std::string& what, std::string& password) {
-  app.add_option("--" + flag, password,
+  app.add_option(std::string("--") + flag, password,
                  what + " (or " + variable + "); other users can see it in the list of processes")
       ->envname(variable);
   // Declared behind it, so that its callback has the last word.
   app.add_option_function<std::string>(
-      "--" + flag + "-file",
-      [&password, name = flag + "-file"](const std::string& path) {
+      std::string("--") + flag + "-file",
+      [&password, flag](const std::string& path) {
+        const std::string name = std::string(flag) + "-file";
         const base::Result<std::string> read = server::read_password(name.c_str(), path);
         if (!read.has_value()) {
           throw CLI::ValidationError(read.error().context);
         }
         password = *read;
-        if (const std::string warning =
-                server::white_space_warning("password-file", path, password);
+        if (const std::string warning = server::white_space_warning(name.c_str(), path, password);
             !warning.empty()) {
           std::fputs(("ostraka: warning: " + warning + "\n").c_str(), stderr);
         }
