@@ -31,6 +31,9 @@ TIDY = "clang-tidy-19"
 RECORD = "tools/tidy/clang_tidy_record.txt"
 CONFIG = ".clang-tidy"
 BATCH_BYTES = 120_000
+# Each assertion of a test doubles its paths, so the static analyzer spends its whole default budget
+# on every test: minutes for one batch. Only --all gives tests that budget.
+TEST_BUDGET = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
 PASSED, BACKLOG = "passed", "backlog"
 RECORD_HEAD = """\
 # Written by clang_tidy.py --record: state, hash of the content, file.
@@ -127,6 +130,12 @@ def plan(root: Path, chosen: set[str],
             for batch in batches_of(BATCH_BYTES, paths)]
 
 
+def with_test_budget(batch: Batch) -> Batch:
+    if not any(name.endswith("_test.cc") for name in batch.sources):
+        return batch
+    return dataclasses.replace(batch, flags=batch.flags + TEST_BUDGET)
+
+
 def check(root: Path, batch: Batch, closure: dict[str, set[str]], deadline: float) -> Outcome:
     left = deadline - time.monotonic()
     if left <= 0:
@@ -162,7 +171,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--build", type=Path, default=Path("build/tidy"),
                         help="has the compilation database (cmake --preset tidy)")
     parser.add_argument("--backlog", action="store_true", help="also check the backlog")
-    parser.add_argument("--all", action="store_true", help="ignore the record")
+    parser.add_argument("--all", action="store_true",
+                        help="ignore the record, and analyze tests at full depth")
     parser.add_argument("--record", action="store_true", help="update the record as files pass")
     parser.add_argument("--seconds", type=float, default=86_400, help="stop after this time")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes at a time")
@@ -182,6 +192,8 @@ def main() -> int:
     commands = read_commands(root, root / arguments.build)
     closure = included_by(root, files)
     batches = plan(root, sources_for(wanted, files & commands.keys(), closure), commands)
+    if not arguments.all:
+        batches = [with_test_budget(batch) for batch in batches]
     deadline = time.monotonic() + arguments.seconds
     total = Outcome()
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
