@@ -48,6 +48,7 @@ void add_range(const State& state, const port::FamilyRange& range, Sequence at,
 
 std::vector<port::FamilyRange> all_families() {
   std::vector<port::FamilyRange> ranges;
+  ranges.reserve(port::kFamilyCount);
   for (std::size_t family = 0; family < port::kFamilyCount; ++family) {
     ranges.push_back({.family = static_cast<port::Family>(family), .lower = {}, .upper = {}});
   }

@@ -46,6 +46,7 @@ class LeaderlessFaults : public LeaderlessWorldTest {
  private:
   std::size_t coordinator_of(const std::string& key) {
     std::vector<std::uint64_t> before;
+    before.reserve(clients_.size());
     for (std::size_t i = 0; i < clients_.size(); ++i) {
       before.push_back(service(i).status().counters.writes);
     }

@@ -373,6 +373,7 @@ TEST_F(SurvivorKeyspaces, ARecoveryOrContributionMayDieAtEveryDurableStep) {
   create_filled(17, R"("partition":"range","replicas":1,"split_at":["key3","key6"])");
   crash_all();
   std::vector<std::unique_ptr<Disk>> before;
+  before.reserve(3);
   for (std::size_t i = 0; i < 3; ++i) {
     before.push_back(copy_of(*machines_[i]->disk));
   }

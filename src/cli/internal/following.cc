@@ -118,6 +118,7 @@ class FollowedStreams {
       is_in_step_ = true;
       progress_.end();
       std::vector<std::string> names;
+      names.reserve(streams_.size());
       for (const Stream& stream : streams_) {
         names.push_back(stream.source->server().address);
       }

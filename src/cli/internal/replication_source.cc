@@ -114,7 +114,7 @@ base::Status ReplicationSource::receive(const Write& write, const OnReceived& on
     OSTRAKA_TRY(write(base::ByteView(in_).substr(0, count)));
     in_.erase(0, count);
     left -= count;
-    on_received(*size - left, *size);
+    on_received(*size - left, size);
   }
   return {};
 }
