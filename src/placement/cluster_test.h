@@ -35,8 +35,8 @@ inline model::KeyspaceRecord orders(std::uint8_t replicas, std::vector<std::stri
 }
 
 // Nodes 1 to `nodes`, and shards that place() put there, each with 100 reads and writes a second.
-inline Picture new_cluster(std::uint32_t nodes, std::size_t shards, model::KeyspaceRecord keyspace,
-                           std::uint32_t zones = 0) {
+inline Picture new_cluster(std::uint32_t nodes, std::size_t shards,
+                           const model::KeyspaceRecord& keyspace, std::uint32_t zones = 0) {
   Picture picture;
   for (std::uint32_t id = 1; id <= nodes; ++id) {
     picture.nodes.push_back(node_in(id, zones));

@@ -86,7 +86,10 @@ void take_splits(std::vector<model::ShardRecord>& shards,
                  const std::map<model::ShardId, HeardShard>& heard) {
   for (model::ShardRecord& child : shards) {
     model::ShardRecord* parent = child.expected ? parent_of(child, shards) : nullptr;
-    const auto at = parent == nullptr ? heard.end() : heard.find(parent->id);
+    if (parent == nullptr) {
+      continue;
+    }
+    const auto at = heard.find(parent->id);
     if (at == heard.end() || at->second.report.epoch <= parent->bounds.epoch) {
       continue;
     }
