@@ -80,7 +80,7 @@ TEST(Flags, TheMemoryOfClientsHoldsAtLeastOneOfThem) {
 
 TEST(Flags, TlsIsAskedForByItsAddressesAndNeedsFiles) {
   const Flags files{.tls_cert_file = "c", .tls_key_file = "k"};
-  const auto with = [&files](Flags flags) { return merge(flags, files); };
+  const auto with = [&files](const Flags& flags) { return merge(flags, files); };
   EXPECT_EQ(refusal({.redis_tls = "127.0.0.1:6380"}),
             "TLS needs --tls-cert-file and --tls-key-file");
   EXPECT_NE(refusal(files).find("who speaks TLS"), std::string::npos);

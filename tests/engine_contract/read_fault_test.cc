@@ -48,7 +48,7 @@ class UnreadableStart final : public rocksdb::FileSystemWrapper {
                            rocksdb::IODebugContext* debug) const override {
       return offset == 0 ? rocksdb::IOStatus::IOError("injected")
                          : target()->Read(offset, size, options, result, scratch, debug);
-    }
+    }  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the IOStatus owns its text
   };
 };
 
