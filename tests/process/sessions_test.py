@@ -3,6 +3,7 @@ there and a leaderless keyspace that waits for one copy, while nodes are paused 
 shards are split and merged: `ostraka check` finds their history sequentially consistent. Also what
 the program says of a keyspace's replication."""
 
+import functools
 import itertools
 import json
 import pathlib
@@ -93,16 +94,27 @@ class Users:
                    60, "copies answer sessions")
 
     def read_final_values(self):
+        """A write whose client timed out may still take effect between two of these reads, so they
+        are repeated until all nodes agree. Only the last round counts as final."""
+        for database, key in KEYS:
+            reads = wait_until(functools.partial(self.agreeing_reads, database, key), 30,
+                               f"all nodes read the same value of {database}/{key}")
+            for invocation in reads:
+                invocation["final"] = True
+
+    def agreeing_reads(self, database, key):
+        """Reads the key through every node. Returns the invocations if the values are equal."""
+        invocations, values = [], set()
         for process, node in enumerate(self.cluster.nodes, USERS):
-            for database, key in KEYS:
-                with node.client() as client:
-                    client.pipeline([("SELECT", database), ("READONLY", 0),
-                                     ("OSTRAKA.CONSISTENCY", "all")])
-                    self.history.add(process, "invoke", "read", f"{database}/{key}", None)
-                    self.history.events[-1]["final"] = True
-                    reply = answered(client, "GET", key)
-                    self.history.add(process, "ok", "read", f"{database}/{key}",
-                                     reply and int(reply))
+            with node.client() as client:
+                client.pipeline([("SELECT", database), ("READONLY", 0),
+                                 ("OSTRAKA.CONSISTENCY", "all")])
+                self.history.add(process, "invoke", "read", f"{database}/{key}", None)
+                invocations.append(self.history.events[-1])
+                reply = answered(client, "GET", key)
+                self.history.add(process, "ok", "read", f"{database}/{key}", reply and int(reply))
+                values.add(reply)
+        return len(values) == 1 and invocations
 
 
 def answered(client, *command):
