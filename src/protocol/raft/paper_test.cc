@@ -330,6 +330,25 @@ TEST(Section6, AConfigurationIsInForceWhenAppended) {
   EXPECT_EQ(node.raft->configuration().voters.size(), 3U);
 }
 
+// A follower that stops answering stays in the replicate flow, where the leader sends in a loop.
+TEST(Section7, ALeaderStopsSendingToASilentFollowerBehindItsCompactedLog) {
+  Lone node;
+  node.lead();
+  node.step(Propose{RequestId{1}, 1});
+  Message ack = Lone::make(3, MessageKind::append_ack, 1);
+  ack.index = ack.hint_index = model::LogIndex{1};
+  node.receive(ack);
+  for (std::uint64_t id = 2; id <= 4; ++id) {
+    node.step(Propose{RequestId{id}, 1}).durable();
+  }
+  ack.from = model::NodeId{2};
+  ack.index = ack.hint_index = model::LogIndex{5};
+  node.receive(ack).step(Applied{model::LogIndex{5}}).step(LogCompacted{model::LogIndex{5}});
+  node.after(5000).step(TimerFired{kTrailingTimer});
+  EXPECT_TRUE(node.sent(MessageKind::append).empty());
+  EXPECT_TRUE(node.out.send_snapshot.empty());
+}
+
 // 7: "the leader sends snapshots to followers that lag behind".
 TEST(Section7, ACompactedLogSendsASnapshot) {
   Lone node({.log = {1, 1, 1}, .term = 1});

@@ -10,7 +10,8 @@ namespace ostraka::protocol::raft {
 
 void Raft::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    peer.probe_sent = true;  // not there: the answer to a later heartbeat brings us back here
+    peer.flow = Flow::probe;  // in any other flow, the caller's loop would ask again at once
+    peer.probe_sent = true;   // not there: the answer to a later heartbeat brings us back here
     peer.asked_round = parts_.leading.round;
     return;
   }

@@ -333,6 +333,26 @@ TEST(Synchronisation, SnapWhenTheLogNoLongerReachesBack) {
   EXPECT_EQ(node.sent(MessageKind::new_leader)[0].index.value(), 2U);
 }
 
+// A follower that stops answering stays in the replicate flow, where the leader sends in a loop.
+TEST(Synchronisation, ALeaderStopsSendingToASilentFollowerBehindItsCompactedLog) {
+  Lone node;
+  node.lead();
+  const std::uint64_t first = node.zab->status().last_index.value();
+  node.receive(Lone::info(3, 9));
+  Message accepted = Lone::make(3, MessageKind::ack_epoch, node.epoch());
+  accepted.context = 9;
+  node.receive(accepted).receive(node.ack(3, MessageKind::ack_new_leader, first));
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    node.step(Propose{RequestId{id}, 1}).durable();
+  }
+  const model::LogIndex last{first + 3};
+  node.receive(node.ack(2, MessageKind::ack, last.value()));
+  node.step(Applied{last}).step(LogCompacted{last});
+  node.after(5000).fire(kTrailingTimer);
+  EXPECT_TRUE(node.sent(MessageKind::propose).empty());
+  EXPECT_TRUE(node.out.send_snapshot.empty());
+}
+
 // ---- Phase 3: broadcast ----
 
 TEST(Broadcast, AQuorumOfAcknowledgementsCommits) {
