@@ -105,6 +105,22 @@ TEST(Phase1, WhatIsReportedIsDurableBeforeItIsProposed) {
   EXPECT_EQ(node.out.append.entries[2].term.value(), ballot);
 }
 
+// Node 3 may have gone on alone and then deleted its replica. A leader would fill it again.
+TEST(Phase1, ACandidateThatFindsAChangeOfVotersNeedsTheNewOnesToo) {
+  Lone node;
+  node.stand();
+  model::Configuration joint = protocol::testing::make_configuration({3}, {});
+  joint.voters_outgoing = protocol::testing::make_configuration({1, 2, 3}, {}).voters;
+  Message report = Lone::promise(2, node.ballot(), {{1, b(0, 3)}});
+  report.entries[0].kind = EntryKind::configuration;
+  report.configurations.push_back(
+      {model::LogIndex{1}, std::make_shared<const model::Configuration>(joint)});
+  node.receive(report).durable();
+  EXPECT_EQ(node.role(), Role::candidate);
+  node.receive(Lone::promise(3, node.ballot()));
+  EXPECT_EQ(node.role(), Role::leader);
+}
+
 TEST(Acceptor, AcceptsBehindAGapAndAcknowledgesARange) {
   Lone node;
   node.receive(Lone::accept(2, b(1, 2), {{3, b(1, 2)}}));

@@ -206,8 +206,10 @@ void Invariants::count(model::LogIndex slot) {
   }
   const Voters& voters = in_force(slot);
   for (const auto& [ballot, nodes] : accepted_[slot]) {
-    const auto held = static_cast<std::size_t>(std::ranges::count_if(
-        voters, [&nodes](model::NodeId voter) { return nodes.contains(voter); }));
+    std::size_t held = 0;
+    for (const model::NodeId voter : voters) {
+      held += nodes.count(voter);
+    }
     if (voters.empty() || held < quorum(voters, true)) {
       continue;
     }

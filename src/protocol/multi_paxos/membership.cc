@@ -141,6 +141,35 @@ const ConfigurationAt* MultiPaxos::open_change() const {
   return !known.empty() && known.back().index > commit_ ? &known.back() : nullptr;
 }
 
+// The oldest change of voters that is not closed, whether it is chosen or only accepted.
+const model::Configuration* MultiPaxos::next_change() const {
+  if (chosen_.configuration->is_joint()) {
+    return chosen_.configuration.get();
+  }
+  for (const ConfigurationAt& at : log_.configurations()) {
+    if (at.index > commit_ && at.configuration->is_joint()) {
+      return at.configuration.get();
+    }
+  }
+  return nullptr;
+}
+
+// The change may be long over, and its voters may have deleted their replicas since. A leader of
+// the old voters alone would refill those, get their promises, and choose other values for slots
+// that are decided. Voters that are no peers yet cannot be asked.
+bool MultiPaxos::next_voters_have_promised() const {
+  const model::Configuration* change = next_change();
+  if (change == nullptr) {
+    return true;
+  }
+  const auto promised = std::ranges::count_if(change->voters, [this](const model::Member& voter) {
+    const Peer* peer = find(voter.id);
+    return peer == nullptr || peer->promised;
+  });
+  return static_cast<std::size_t>(promised) >=
+         quorum::flexible(change->voters.size(), tuning_.phase1, tuning_.phase2).phase1;
+}
+
 bool MultiPaxos::has_open_change() const {
   return chosen_.configuration->is_joint() || open_change() != nullptr;
 }

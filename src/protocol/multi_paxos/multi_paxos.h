@@ -198,6 +198,8 @@ class MultiPaxos final : public Protocol {
   void start_from(const Recovered& recovered);
   void adopt_configuration();
   void adopt_chosen(model::LogIndex before);
+  [[nodiscard]] const model::Configuration* next_change() const;
+  [[nodiscard]] bool next_voters_have_promised() const;
   [[nodiscard]] bool has_open_change() const;
   [[nodiscard]] const ConfigurationAt* open_change() const;
   void fill_window();

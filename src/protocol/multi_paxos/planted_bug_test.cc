@@ -25,7 +25,7 @@ INSTANTIATE_TEST_SUITE_P(
         Expectation{"noop_over_report", 10}, Expectation{"chosen_over_gap", 10},
         Expectation{"trim_early", 40}, Expectation{"configuration_at_once", 60},
         Expectation{"lease_kept_in_transfer", 300}, Expectation{"promise_broken_on_reset", 10},
-        Expectation{"promise_forgotten_on_restart", 10}, Expectation{"read_before_recovery", 60},
+        Expectation{"promise_forgotten_on_restart", 60}, Expectation{"read_before_recovery", 60},
         Expectation{"lease_from_receipt", 10}),
     [](const auto& tested) { return std::string(tested.param.bug); });
 

@@ -65,8 +65,12 @@ void MultiPaxos::repeat_prepares() {
   if (!lacks_promises()) {
     return;
   }
+  const model::Configuration* change = is_leader() ? nullptr : next_change();
   for (Peer& peer : peers_) {
-    if (!peer.promised && peer.id != self_ && (peer.incoming || peer.outgoing)) {
+    const bool will_vote =
+        change != nullptr &&
+        std::ranges::find(change->voters, peer.id, &model::Member::id) != change->voters.end();
+    if (!peer.promised && peer.id != self_ && (peer.incoming || peer.outgoing || will_vote)) {
       if (is_leader()) {
         peer.report_next = std::max(peer.report_next, commit_.next());
       }
@@ -163,10 +167,10 @@ void MultiPaxos::try_lead() {
   // What a reporter knows to be chosen is: every value reported for it at its ballot or a higher
   // one is that value.
   commit_to(std::min(parts_.election.learned, log_.filled()));
-  if (has_promises(commit_.next())) {
+  if (has_promises(commit_.next()) && next_voters_have_promised()) {
     lead();
   } else {
-    repeat_prepares();  // other voters decide about the next slot
+    repeat_prepares();  // other voters decide about the next slot, or will soon
   }
 }
 
