@@ -7,6 +7,7 @@
 #include <limits>
 #include <set>
 #include <tuple>
+#include <utility>
 
 namespace ostraka::placement {
 namespace {
@@ -84,12 +85,30 @@ void spread_leaders(Cluster& cluster, const Policy& policy,
   }
 }
 
+// Drained nodes fill in where the others are too few. A drain never lowers the number of replicas
+// of an existing shard either.
+Picture with_enough_nodes(const Picture& picture, const model::KeyspaceRecord& record) {
+  Picture usable = picture;
+  const auto is_up = [](const NodePicture& node) { return node.alive && !node.given_up; };
+  const auto up = static_cast<std::size_t>(std::ranges::count_if(usable.nodes, is_up));
+  const std::size_t wanted = voters_of(std::min<std::size_t>(record.replicas, up), record);
+  auto undrained = static_cast<std::size_t>(std::ranges::count_if(
+      usable.nodes, [&is_up](const NodePicture& node) { return is_up(node) && !node.draining; }));
+  for (NodePicture& node : usable.nodes) {
+    if (undrained < wanted && is_up(node) && std::exchange(node.draining, false)) {
+      ++undrained;
+    }
+  }
+  return usable;
+}
+
 }  // namespace
 
 std::vector<std::vector<model::NodeId>> place(const Picture& picture,
                                               const model::KeyspaceRecord& record,
                                               std::size_t shards) {
-  Cluster cluster(picture, &record);
+  const Picture usable = with_enough_nodes(picture, record);
+  Cluster cluster(usable, &record);
   const Policy& policy = *cluster.policy_of(record.id);
   Emptiest emptiest(cluster, record.id.value());
   const std::size_t founders = voters_of(std::min(policy.voters, emptiest.size()), record);

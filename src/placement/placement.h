@@ -69,8 +69,8 @@ struct Plan {
 [[nodiscard]] bool is_small(const ShardPicture& shard, const model::KeyspaceRecord& keyspace);
 
 // Founders of new shards, spread over the nodes; the first of each list leads. Fewer than the
-// keyspace wants when there are too few nodes, never two; empty lists when there is none. `record`
-// need not be in the picture.
+// keyspace wants when there are too few nodes, never two; empty lists when there is none. Drained
+// nodes are used only where the others are too few. `record` need not be in the picture.
 [[nodiscard]] std::vector<std::vector<model::NodeId>> place(const Picture& picture,
                                                             const model::KeyspaceRecord& record,
                                                             std::size_t shards);

@@ -50,6 +50,24 @@ TEST(Plan, ANodeThatJoinsTakesItsShare) {
   EXPECT_LE(cluster.counts().copies, 68U);
 }
 
+TEST(Plan, AShardShrinksToOneReplicaThoughItsLearnerHasTheBestPlace) {
+  Picture picture = new_cluster(3, 9, orders(3));
+  picture.nodes.push_back(testing::node_in(4, 0));
+  picture.keyspaces.front().replicas = 1;
+  for (ShardPicture& shard : picture.shards) {
+    shard.replicas.push_back({.node = model::NodeId(4), .voter = false});
+  }
+  for (std::size_t node = 0; node < 3; ++node) {
+    picture.nodes[node].draining = true;
+  }
+  Rehearsal cluster(std::move(picture), kSpeed);
+  settle(cluster, 500);
+  for (const ShardPicture& shard : cluster.picture().shards) {
+    EXPECT_EQ(shard.replicas.size(), 1U);
+  }
+  EXPECT_EQ(cluster.harm(), "");
+}
+
 TEST(Plan, ALostNodeIsMadeGood) {
   Rehearsal cluster(new_cluster(5, 90, orders(3)), kSpeed);
   lose(cluster, 2);
@@ -227,6 +245,7 @@ TEST(Plan, DropsRemovedVotersThatNoMemberCanReplace) {
 
 TEST(Plan, DropsARemovedLearner) {
   Picture picture = five_replicas_among(5);
+  picture.balancing = true;
   picture.shards[0].replicas.push_back(
       {.node = model::NodeId(6), .voter = false, .caught_up = false});
   const Plan next = plan(picture, {});

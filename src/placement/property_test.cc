@@ -156,8 +156,9 @@ TEST(Planning, MovesLittleMoreThanItMust) {
 TEST(Planning, ALostNodeIsMadeGoodTheSoonerTheMoreThereAre) {
   const auto turns_with = [](std::uint32_t nodes) {
     constexpr std::uint32_t kShardsOfEach = 100;
-    Rehearsal cluster(testing::new_cluster(nodes, kShardsOfEach * nodes, testing::orders(3)),
-                      kSpeed);
+    Rehearsal cluster(
+        testing::new_cluster(nodes, std::size_t{kShardsOfEach} * nodes, testing::orders(3)),
+        kSpeed);
     cluster.picture().nodes.front().given_up = true;
     cluster.set_alive(cluster.picture().nodes.front().id, false);
     int turns = 0;

@@ -163,10 +163,20 @@ std::vector<Judge::Seat> Judge::next_voters(std::size_t wanted) const {
   if (planted(base::PlantedBug::placement_remove_first) && seats_.size() > voters_.size()) {
     --wanted;
   }
-  while (next.size() > wanted) {
-    next.erase(next.begin() + static_cast<std::ptrdiff_t>(worst_of(next)));
+  std::vector<Seat> best = best_of(next, wanted);
+  // Leadership goes only to a voter, so a shard first shrinks to some of those, and then moves.
+  if (wanted < voters_.size() && std::ranges::none_of(best, &Seat::voter)) {
+    next.resize(voters_.size());
+    return best_of(std::move(next), wanted);
   }
-  return next;
+  return best;
+}
+
+std::vector<Judge::Seat> Judge::best_of(std::vector<Seat> seats, std::size_t count) const {
+  while (seats.size() > count) {
+    seats.erase(seats.begin() + static_cast<std::ptrdiff_t>(worst_of(seats)));
+  }
+  return seats;
 }
 
 // Nobody has to go, and a voter is silent, maybe for the seconds of a restart. A copy that was
@@ -301,7 +311,7 @@ void Judge::judge_copies(std::size_t wanted, Verdict& verdict) {
   } else if (coming > 0) {
     verdict.moving = all.size() > wanted;
     if (verdict.moving) {
-      count_as_done(all);
+      count_as_done(std::move(all));
     }
   } else {
     verdict.calm = sound == wanted && voters_.size() == wanted;
@@ -311,7 +321,11 @@ void Judge::judge_copies(std::size_t wanted, Verdict& verdict) {
   }
 }
 
-void Judge::count_as_done(const std::vector<Seat>& seats) {
+void Judge::count_as_done(std::vector<Seat> seats) {
+  // Else the learner itself would be expected to leave, and the move would be planned again.
+  for (Seat& seat : seats) {
+    seat.caught_up = seat.caught_up || !seat.voter;
+  }
   Place* leaves = seats[worst_of(seats)].place;
   cluster_.take(*leaves, copy_of(*shard_, leaves == leader_));
   if (leaves == leader_) {

@@ -75,13 +75,14 @@ class Judge {
   [[nodiscard]] std::size_t staying() const;
   [[nodiscard]] bool is_interrupted(std::size_t wanted) const;
   [[nodiscard]] std::vector<Seat> next_voters(std::size_t wanted) const;
+  [[nodiscard]] std::vector<Seat> best_of(std::vector<Seat> seats, std::size_t count) const;
   [[nodiscard]] std::size_t worst_of(const std::vector<Seat>& seats) const;
   [[nodiscard]] double fullness(const Seat& seat) const;
   [[nodiscard]] Place* heir(const std::vector<Seat>& seats) const;
   [[nodiscard]] std::optional<Step> change_to(const std::vector<Seat>& next) const;
   [[nodiscard]] const Seat* useless_learner(std::size_t wanted) const;
   void judge_copies(std::size_t wanted, Verdict& verdict);
-  void count_as_done(const std::vector<Seat>& seats);
+  void count_as_done(std::vector<Seat> seats);
   [[nodiscard]] bool follows_partner() const;
   [[nodiscard]] bool is_misplaced();
   [[nodiscard]] Misplacement score(const Places& copies) const;
