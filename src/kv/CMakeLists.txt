@@ -87,12 +87,14 @@ ostraka_module(
     internal/write_operations.cc
     key_count.cc
     dump.cc
+    marks.cc
     state_machine.cc
   HEADERS
     checksum.h
     key_count.h
     dump.h
     key_watcher.h
+    marks.h
     state_machine.h
     trial.h
     unfinished.h

@@ -187,7 +187,7 @@ TEST_F(GateStates, NothingExpiresWhileItFillsAndNothingComesBackWhenItOpens) {
 }
 
 TEST_F(GateStates, ThePastBeginsWhenItOpens) {
-  ASSERT_THAT(cut_.run({.code = OpCode::keep_past, .number = 60'000}), StartsWith("["));
+  ASSERT_TRUE(cut_.run({.code = OpCode::keep_past, .number = 60'000}).starts_with("["));
   cut_.expect_set(order(GateState::filling));
   const Operation then{.code = OpCode::as_of, .number = codec::last_moment_of(shard_.now_ms)};
   const std::string read = command({then, {.code = OpCode::get, .keyspace = kGated, .key = "k"}});

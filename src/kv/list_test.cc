@@ -52,13 +52,17 @@ struct Numbers {
 class Lists : public ::testing::Test {
  protected:
   std::string run(OpCode code, base::ByteView key, base::ByteView value = {},
-                  std::uint32_t flags = 0, Numbers given = {}, base::ByteView key2 = {}) {
+                  std::uint32_t flags = 0, Numbers given = {}) {
     Operation operation = op(code, key, value);
     operation.flags = flags;
     operation.number = given.first;
     operation.number2 = given.second;
-    operation.key2 = key2;
     return codec::is_read(code) ? replica.read(operation) : replica.run(operation);
+  }
+  std::string run_with_key2(Operation operation, std::uint32_t flags, base::ByteView key2) {
+    operation.flags = flags;
+    operation.key2 = key2;
+    return replica.run(operation);
   }
   std::string push(base::ByteView key, const Items& items, std::uint32_t flags = 0) {
     return run(OpCode::list_push, key, list(items), flags);
@@ -67,11 +71,11 @@ class Lists : public ::testing::Test {
     return run(OpCode::list_range, key, {}, 0, {.first = first, .second = last});
   }
   std::string move(base::ByteView from, base::ByteView to, std::uint32_t flags) {
-    return run(OpCode::list_move, from, {}, flags, {}, to);
+    return run_with_key2(op(OpCode::list_move, from, {}), flags, to);
   }
   std::string insert(base::ByteView key, base::ByteView pivot, base::ByteView value,
                      std::uint32_t flags) {
-    return run(OpCode::list_insert, key, value, flags, {}, pivot);
+    return run_with_key2(op(OpCode::list_insert, key, value), flags, pivot);
   }
 
   World world;

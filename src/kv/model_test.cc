@@ -26,7 +26,7 @@
 namespace ostraka::kv::testing {
 namespace {
 
-struct Item {
+struct StoredValue {
   std::string value;
   std::int64_t deadline_ms = 0;
   std::uint64_t version = 0;
@@ -42,7 +42,7 @@ class Model {
 
   std::string execute(const std::vector<Operation>& operations) {
     for (const Operation& operation : operations) {
-      const Item* item = live(operation.keyspace, operation.key);
+      const StoredValue* item = live(operation.keyspace, operation.key);
       if (operation.code == OpCode::check_version &&
           (item == nullptr ? 0 : item->version) != static_cast<std::uint64_t>(operation.number)) {
         return "aborted";
@@ -61,10 +61,10 @@ class Model {
  private:
   using Key = std::pair<model::KeyspaceId, std::string>;
 
-  bool is_live(const Item& item) const {
+  bool is_live(const StoredValue& item) const {
     return item.deadline_ms == 0 || item.deadline_ms > now_ms;
   }
-  Item* live(model::KeyspaceId keyspace, base::ByteView key) {
+  StoredValue* live(model::KeyspaceId keyspace, base::ByteView key) {
     const auto found = items_.find({keyspace, std::string(key)});
     return found != items_.end() && is_live(found->second) ? &found->second : nullptr;
   }
@@ -82,7 +82,7 @@ class Model {
   }
 
   std::string one(const Operation& operation) {
-    Item* item = live(operation.keyspace, operation.key);
+    StoredValue* item = live(operation.keyspace, operation.key);
     switch (operation.code) {
       case OpCode::get:
         return item == nullptr ? "nil" : in_quotes(item->value);
@@ -133,7 +133,7 @@ class Model {
     return text + "]]";
   }
 
-  std::string set(const Operation& operation, Item* item) {
+  std::string set(const Operation& operation, StoredValue* item) {
     const std::string old = item == nullptr ? "nil" : in_quotes(item->value);
     const bool get = (operation.flags & codec::kSetGet) != 0;
     if (((operation.flags & codec::kSetIfAbsent) != 0 && item != nullptr) ||
@@ -147,7 +147,7 @@ class Model {
     return get ? old : "ok";
   }
 
-  std::string increment(const Operation& operation, Item* item) {
+  std::string increment(const Operation& operation, StoredValue* item) {
     const std::string text = item == nullptr ? "0" : item->value;
     const std::int64_t old = std::strtoll(text.c_str(), nullptr, 10);
     if (std::to_string(old) != text) {
@@ -162,7 +162,7 @@ class Model {
     return std::to_string(sum);
   }
 
-  std::string write_into(const Operation& operation, Item* item) {
+  std::string write_into(const Operation& operation, StoredValue* item) {
     std::string value = item == nullptr ? "" : item->value;
     if (operation.code == OpCode::append) {
       value += operation.value;
@@ -178,7 +178,7 @@ class Model {
     return size;
   }
 
-  void set_deadline(const Operation& operation, const Item& item, std::int64_t deadline_ms) {
+  void set_deadline(const Operation& operation, const StoredValue& item, std::int64_t deadline_ms) {
     if (deadline_ms <= now_ms && operation.code != OpCode::persist) {
       erase(operation);
     } else {
@@ -186,7 +186,7 @@ class Model {
     }
   }
 
-  std::string expire(const Operation& operation, Item* item) {
+  std::string expire(const Operation& operation, StoredValue* item) {
     if (item == nullptr) {
       return "0";
     }
@@ -203,7 +203,7 @@ class Model {
     return "1";
   }
 
-  std::string get_expire(const Operation& operation, Item* item) {
+  std::string get_expire(const Operation& operation, StoredValue* item) {
     if (item == nullptr) {
       return "nil";
     }
@@ -217,7 +217,7 @@ class Model {
     return value;
   }
 
-  std::string move(const Operation& operation, Item* item) {
+  std::string move(const Operation& operation, StoredValue* item) {
     const bool rename = operation.code == OpCode::rename;
     const bool flag = operation.flags != 0;
     const model::KeyspaceId target =
@@ -236,7 +236,7 @@ class Model {
     if (!may_replace && live(target, operation.key2) != nullptr) {
       return "0";
     }
-    const Item moved = *item;
+    const StoredValue moved = *item;
     put(target, operation.key2, moved.value, moved.deadline_ms);
     if (rename) {
       erase(operation);
@@ -244,7 +244,7 @@ class Model {
     return rename && !flag ? "ok" : "1";
   }
 
-  std::string remove(const Operation& operation, const Item* item) {
+  std::string remove(const Operation& operation, const StoredValue* item) {
     const bool get = operation.code == OpCode::get_remove;
     if (item == nullptr) {
       return get ? "nil" : "0";
@@ -254,7 +254,7 @@ class Model {
     return get ? value : "1";
   }
 
-  std::string write(const Operation& operation, Item* item) {
+  std::string write(const Operation& operation, StoredValue* item) {
     switch (operation.code) {
       case OpCode::set:
         return set(operation, item);
@@ -295,7 +295,7 @@ class Model {
     }
   }
 
-  std::map<Key, Item> items_;
+  std::map<Key, StoredValue> items_;
 };
 
 constexpr std::array kCodes = {

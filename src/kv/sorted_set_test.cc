@@ -182,14 +182,14 @@ class SortedSetTrial : public SortedSets {
       std::vector<Pair> given;
       for (std::uint64_t i = 0; i < count + 1; ++i) {
         given.emplace_back(score(), name());
-        model[given.back().second] = given.back().first;
+        model_[given.back().second] = given.back().first;
       }
       put("z", given);
     } else if (kind < 6) {
       std::vector<std::string> names;
       for (std::uint64_t i = 0; i < count + 1; ++i) {
         names.push_back(name());
-        model.erase(names.back());
+        model_.erase(names.back());
       }
       remove("z", names);
     } else {
@@ -200,7 +200,7 @@ class SortedSetTrial : public SortedSets {
       std::size_t removed = 0;
       for (auto i = static_cast<std::size_t>(range.number);
            i < order.size() && i <= static_cast<std::size_t>(range.number2); ++i, ++removed) {
-        model.erase(order[i].second);
+        model_.erase(order[i].second);
       }
       EXPECT_EQ(replica.run(range), std::to_string(removed));
     }
@@ -251,7 +251,8 @@ class SortedSetTrial : public SortedSets {
   }
   [[nodiscard]] std::vector<Pair> sorted() const {
     std::vector<Pair> order;
-    for (const auto& [name, score] : model) {
+    order.reserve(model_.size());
+    for (const auto& [name, score] : model_) {
       order.emplace_back(score, name);
     }
     std::ranges::sort(order);
@@ -260,7 +261,7 @@ class SortedSetTrial : public SortedSets {
   double score() { return static_cast<double>(prng.below(100)) / 4 - 10; }
   std::string name() { return "m" + std::to_string(prng.below(700)); }
 
-  std::map<std::string, double> model;
+  std::map<std::string, double> model_;
 };
 
 TEST_F(SortedSetTrial, IsLikeItsModel) {

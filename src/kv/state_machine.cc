@@ -65,9 +65,16 @@ class StateMachine::Impl {
     ++loads;
     applier.reset();
     maintenance.reset();
-    OSTRAKA_TRY(state.load());
-    state.changes.reload();
-    return sessions.load();
+    base::Status loaded = state.load();
+    if (loaded.has_value()) {
+      state.changes.reload();
+      loaded = sessions.load();
+    }
+    if (!loaded.has_value()) {
+      // Half a state must not be written over the whole one in the engine, nor answer reads.
+      state.invalidate();
+    }
+    return loaded;
   }
 
   base::Status apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {

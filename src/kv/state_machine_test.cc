@@ -457,6 +457,21 @@ TEST_F(WriteBehind, AnEngineThatWasOpenedAnewIsNotReadBeforeTheStateIsLoaded) {
   EXPECT_TRUE(apply_again(1).has_value());
 }
 
+// Writing it out would store "nothing was applied" beside the data, and the log may be compacted.
+TEST_F(WriteBehind, AStateWhoseLoadFailedIsNeitherWrittenNorRead) {
+  ASSERT_TRUE(apply({set("a", "1")}).has_value());
+  ASSERT_TRUE(machine.write_out().has_value());
+  const model::LogIndex stored = machine.applied();
+  ++engine.reopened;
+  engine.is_closed = true;
+  ASSERT_FALSE(machine.load().has_value());
+  engine.is_closed = false;
+  EXPECT_FALSE(machine.write_out().has_value());
+  EXPECT_EQ(read(op(OpCode::get, "a")), "error");
+  ASSERT_TRUE(machine.load().has_value());
+  EXPECT_EQ(machine.applied(), stored);
+}
+
 TEST_F(WriteBehind, WhatIsDueIsFoundThoughTheEngineDoesNotHaveIt) {
   ASSERT_TRUE(apply({set("a", "1", 2'000'000)}).has_value());
   EXPECT_NE(machine.expired_command(base::WallTime::from_milliseconds(2'000'000), 10), "");

@@ -98,7 +98,8 @@ class FaultyEngine final : public port::Engine {
   }
   base::Result<bool> get(port::Family family, base::ByteView key, std::string& value,
                          const port::EngineSnapshot* snapshot) override {
-    return engine_.get(family, key, value, snapshot);
+    return is_closed ? base::fail(base::ErrorCode::io_error)
+                     : engine_.get(family, key, value, snapshot);
   }
   std::unique_ptr<port::EngineIterator> iterate(const port::FamilyRange& range,
                                                 const port::EngineSnapshot* snapshot) override {
@@ -128,6 +129,7 @@ class FaultyEngine final : public port::Engine {
   [[nodiscard]] std::uint64_t epoch() const override { return engine_.epoch() + reopened; }
 
   std::optional<base::ErrorCode> error;
+  bool is_closed = false;      // get() fails
   std::uint64_t reopened = 0;  // times
 
  private:

@@ -136,7 +136,7 @@ TEST_P(WholeValues, HashWhoseFieldsExpireBeforeOnTheWayAndAfterwards) {
   for (const int field : {1, 2, 3}) {
     write({.code = OpCode::field_expire,
            .flags = codec::kFieldTimed | codec::kFieldFromNow,
-           .deadline_ms = field * 100,
+           .deadline_ms = std::int64_t{field} * 100,
            .value = list_of_texts({"n" + std::to_string(field)})});
   }
   replica_.advance_time(100);
@@ -220,14 +220,11 @@ TEST_F(WholeValueEdges, WhatNoKeyCouldHoldHasNoEffect) {
   const std::string fields = list_of_texts({"f", "v"});
   const std::string good = made_of(DataType::stream, {{.name = id_at(1), .value = fields}});
   std::vector<std::string> bad{
-      good + '\0',
-      '\2' + good.substr(1),
-      made_of(static_cast<DataType>(6), {{}}),
-      made_of(DataType::string, {}),
-      made_of(DataType::string, {{}, {}}),
-      made_of(DataType::list, {}),
-      made_of(DataType::list, {{.name = "n"}}),
-      made_of(DataType::set, {{.value = "v"}}),
+      good + '\0', '\2' + good.substr(1),
+      // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): an unknown type, on purpose
+      made_of(static_cast<DataType>(6), {{}}), made_of(DataType::string, {}),
+      made_of(DataType::string, {{}, {}}), made_of(DataType::list, {}),
+      made_of(DataType::list, {{.name = "n"}}), made_of(DataType::set, {{.value = "v"}}),
       made_of(DataType::set, {{.deadline_ms = 1}}),
       made_of(DataType::set, {{.name = std::string((64U << 10U) + 1, 'n')}}),
       made_of(DataType::hash, {{.deadline_ms = codec::kFieldDeadlineMax + 1}}),

@@ -1,5 +1,7 @@
 #include "kv/internal/bits.h"
 
+#include "base/assert.h"
+
 #include <bit>
 #include <cstddef>
 #include <cstring>
@@ -24,6 +26,7 @@ std::uint64_t ones_in(unsigned byte) { return static_cast<std::uint64_t>(std::po
 
 // The lowest `width` bits, as the number that they stand for.
 std::int64_t number_of(const codec::BitField& field, std::uint64_t bits) {
+  OSTRAKA_ASSERT(field.width >= 1 && field.width <= 64, "the decoder checks the width");
   const unsigned unused = 64U - field.width;
   if (field.is_signed) {
     return static_cast<std::int64_t>(bits << unused) >> unused;

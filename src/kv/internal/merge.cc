@@ -43,7 +43,7 @@ void raise_epoch(ShardState& state) {
 }
 
 // The shard has answered wrong_shard for keys that it serves from now on. A pipelined command that
-// was sent behind such a command must be turned away too, or it would overtake the retry.
+// was sent behind such a command must be rejected too, or it would overtake the retry.
 void refuse_followers(ShardState& state) {
   if (state.applied.cluster_version >= model::kClusterVersionPipelineOrder) {
     state.claims.refusals.note_all(state.claims.refusals.add());

@@ -74,6 +74,8 @@ class ShardState {
   [[nodiscard]] bool is_write_due();
   // io_error when the engine was opened anew since load(): it may hold less than was applied.
   [[nodiscard]] base::Status check_epoch() const;
+  // check_epoch() fails until the next load(). No engine has epoch 0.
+  void invalidate() { epoch_ = 0; }
   // format_unknown when this program is too old for a cluster at this version.
   [[nodiscard]] base::Status check_version_known(std::uint64_t version) const;
   // The shard's configuration from entry `index` on.

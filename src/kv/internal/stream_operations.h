@@ -68,15 +68,12 @@ class StreamOperations {
   [[nodiscard]] base::Status awaited(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status read_group(const Operation& operation, Writer& out);
   // What a consumer gets of one stream. False: nothing, and nothing changes.
-  [[nodiscard]] base::Result<bool> deliver(const Operation& operation, const Reading& reading,
-                                           base::ByteView mark, StreamGroup& group, Stream& stream,
-                                           EntryList& entries);
-  [[nodiscard]] base::Result<bool> deliver_new(const Operation& operation, const Reading& reading,
-                                               StreamGroup& group, Stream& stream,
-                                               EntryList& entries);
-  [[nodiscard]] base::Status deliver_again(const Operation& operation, const Reading& reading,
-                                           codec::StreamId behind, StreamGroup& group,
-                                           Stream& stream, EntryList& entries);
+  [[nodiscard]] base::Result<bool> deliver(const Reading& reading, base::ByteView mark,
+                                           StreamGroup& group, Stream& stream, EntryList& entries);
+  [[nodiscard]] base::Result<bool> deliver_new(const Reading& reading, StreamGroup& group,
+                                               Stream& stream, EntryList& entries);
+  [[nodiscard]] base::Status deliver_again(const Reading& reading, codec::StreamId behind,
+                                           StreamGroup& group, Stream& stream, EntryList& entries);
 
   // Groups: stream_group_operations.cc
   [[nodiscard]] base::Status create_group(const Operation& operation, Writer& out);

@@ -18,6 +18,7 @@ struct StreamOperations::Reading {
     base::ByteView key;
     base::ByteView mark;
   };
+  const codec::Operation* operation = nullptr;  // that this was decoded from
   std::vector<Place> places;
   bool of_group = false;
   base::ByteView group;
@@ -79,6 +80,7 @@ base::Result<std::uint64_t> count_behind(const Stream& stream, StreamId id, std:
 template <typename Reading>
 std::optional<Reading> decode_reading(const codec::Operation& operation, bool of_group) {
   Reading reading;
+  reading.operation = &operation;
   reading.of_group = of_group;
   codec::ListReader marks(operation.key2);
   if (of_group && (!marks.next(reading.group) || !marks.next(reading.consumer))) {
@@ -261,8 +263,7 @@ base::Status StreamOperations::read_group(const Operation& operation, Writer& ou
     OSTRAKA_TRY(stream.edit(operation.keyspace, place.key));
     OSTRAKA_TRY(group.load());
     EntryList entries;
-    OSTRAKA_ASSIGN(const bool delivered,
-                   deliver(operation, *reading, place.mark, group, stream, entries));
+    OSTRAKA_ASSIGN(const bool delivered, deliver(*reading, place.mark, group, stream, entries));
     if (!delivered) {
       continue;
     }
@@ -281,23 +282,22 @@ base::Status StreamOperations::read_group(const Operation& operation, Writer& ou
   return {};
 }
 
-base::Result<bool> StreamOperations::deliver(const Operation& operation, const Reading& reading,
-                                             base::ByteView mark, StreamGroup& group,
-                                             Stream& stream, EntryList& entries) {
+base::Result<bool> StreamOperations::deliver(const Reading& reading, base::ByteView mark,
+                                             StreamGroup& group, Stream& stream,
+                                             EntryList& entries) {
   if (kind_of(mark) != StreamMark::behind) {
-    return deliver_new(operation, reading, group, stream, entries);
+    return deliver_new(reading, group, stream, entries);
   }
-  OSTRAKA_TRY(deliver_again(operation, reading, id_in(mark), group, stream, entries));
+  OSTRAKA_TRY(deliver_again(reading, id_in(mark), group, stream, entries));
   return true;
 }
 
-base::Result<bool> StreamOperations::deliver_new(const Operation& operation, const Reading& reading,
-                                                 StreamGroup& group, Stream& stream,
-                                                 EntryList& entries) {
+base::Result<bool> StreamOperations::deliver_new(const Reading& reading, StreamGroup& group,
+                                                 Stream& stream, EntryList& entries) {
   std::vector<StreamId> ids;
   std::optional<ElementWalk> walk = entries_behind(stream, group.head().last);
   if (walk.has_value()) {
-    const std::uint64_t enough = std::min(enough_of(operation), kDeliveredMax);
+    const std::uint64_t enough = std::min(enough_of(*reading.operation), kDeliveredMax);
     for (; walk->valid() && ids.size() < enough && !entries.is_full(); walk->next()) {
       ids.push_back(codec::decode_stream_id(walk->key()));
       entries.add(ids.back(), walk->value());
@@ -313,7 +313,7 @@ base::Result<bool> StreamOperations::deliver_new(const Operation& operation, con
     const bool counts_on = head.read != kReadUnknown && !has_gap_behind(stream, id);
     head.read = counts_on ? head.read + 1 : entries_up_to(stream, id);
     head.last = id;
-    if (!has_option(operation, codec::kStreamNoPending) &&
+    if (!has_option(*reading.operation, codec::kStreamNoPending) &&
         !planted(base::PlantedBug::kv_given_not_pending)) {
       // Somebody has it already when the group was set back.
       OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
@@ -324,14 +324,14 @@ base::Result<bool> StreamOperations::deliver_new(const Operation& operation, con
   return true;
 }
 
-base::Status StreamOperations::deliver_again(const Operation& operation, const Reading& reading,
-                                             StreamId behind, StreamGroup& group, Stream& stream,
+base::Status StreamOperations::deliver_again(const Reading& reading, StreamId behind,
+                                             StreamGroup& group, Stream& stream,
                                              EntryList& entries) {
   OSTRAKA_ASSIGN(const std::uint64_t consumer, group.meet_consumer(reading.consumer, now_ms()));
   std::vector<StreamId> ids;
   if (const auto first = codec::next_id(behind); first.has_value()) {
     StreamGroup::Walk walk = group.walk(*first, consumer);
-    for (; walk.valid() && ids.size() < std::min(enough_of(operation), kDeliveredMax);
+    for (; walk.valid() && ids.size() < std::min(enough_of(*reading.operation), kDeliveredMax);
          walk.next()) {
       ids.push_back(walk.id());
     }

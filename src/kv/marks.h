@@ -1,0 +1,17 @@
+// What an engine keeps of replicas that were deleted: see is_buried() and had_copy().
+#pragma once
+
+#include "base/result.h"
+#include "model/ids.h"
+#include "port/engine.h"
+
+#include <span>
+#include <vector>
+
+namespace ostraka::kv {
+
+// One range for each mark, of all shards but the `open` ones. Errors: io_error, corruption.
+[[nodiscard]] base::Result<std::vector<port::FamilyRange>> marks_of_deleted_replicas(
+    port::Engine& engine, std::span<const model::ShardId> open);
+
+}  // namespace ostraka::kv
