@@ -465,6 +465,20 @@ TEST(DriverFullDisk, RemovalsAreTakenInsideTheReserveAndNotBeyondIt) {
   EXPECT_EQ(out.error().code, base::ErrorCode::disk_full);
 }
 
+// Its host has closed it, and would crash on a split or merge.
+TEST(DriverApply, AStoppedReplicaAppliesNothingThatWasScheduled) {
+  DriverWorld world;
+  world.lead();
+  world.register_session();
+  ASSERT_TRUE(world.submit(1, set_command("k", "v")).has_value());
+  world.run();
+  const model::LogIndex before = world.replica->applied();
+  world.log.complete(1);
+  world.replica->stop();
+  world.run();
+  EXPECT_EQ(world.replica->applied(), before);
+}
+
 TEST(DriverApply, BoundedBytesATurn) {
   Options options;
   options.apply_bytes_per_turn = 1000;

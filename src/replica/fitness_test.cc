@@ -114,6 +114,19 @@ TEST(Fitness, ALeaderWithDamagedDataGivesWayAtOnce) {
   EXPECT_TRUE(world.host.fitness.back().fit());
 }
 
+// The transfer would wait for ever for a snapshot of the damaged data.
+TEST(Fitness, ALeaderWithDamagedDataStepsDownWhenItsHeirNeedsASnapshot) {
+  DriverWorld world;
+  write_something(world);
+  world.log.complete(1);
+  world.replica->set_damaged(true);
+  world.run(Duration::seconds(3));
+  EXPECT_TRUE(world.protocol->seen<protocol::StepDown>().empty());
+  world.protocol->status_now.first_index = model::LogIndex(32);
+  world.run(Duration::seconds(1));
+  EXPECT_FALSE(world.protocol->seen<protocol::StepDown>().empty());
+}
+
 TEST(Fitness, ANewLeaderFirstHearsHowTheOthersAre) {
   DriverWorld world;
   world.lead();

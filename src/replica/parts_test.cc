@@ -94,8 +94,9 @@ TEST(LogClock, ALeaderThatIsBehindFollowsTheMajority) {
   EXPECT_TRUE(clock.is_ready({at(0), wall(0)}));
   for (int second = 0; second <= 100; ++second) {
     const std::int64_t right = 20'000 + (second * 1'000);
-    clock.confirm({wall(right), wall(right)}, at(second * 1'000));
-    const base::WallTime time = clock.next({at(second * 1'000), wall(second * 1'000)});
+    const std::int64_t ms = std::int64_t{second} * 1'000;
+    clock.confirm({wall(right), wall(right)}, at(ms));
+    const base::WallTime time = clock.next({at(ms), wall(ms)});
     ASSERT_GE(time, wall(right - 500));
     ASSERT_LE(time, wall(right));
   }

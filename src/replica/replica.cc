@@ -136,6 +136,8 @@ model::LogIndex Replica::write_out() { return impl_->write_out(); }
 
 bool Replica::reload_state() { return impl_->reload_state(); }
 
+void Replica::pause_apply() { impl_->pause_apply(); }
+
 void Replica::set_space(Space space) { impl_->set_space(space); }
 
 void Replica::set_damaged(bool damaged) { impl_->set_damaged(damaged); }

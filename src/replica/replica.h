@@ -253,15 +253,15 @@ class Replica final {
   // Hands what was applied to the engine, before a flush or a snapshot of it. Returns what the
   // engine holds: less than applied() when it takes no writes, or a snapshot is being installed.
   model::LogIndex write_out();
-  // The engine lost what was not flushed (it was reopened after an error): loads the state again
-  // and applies the log behind it again.
+  // Loads the state from an engine that was reopened or replaced, and replays the log from there.
   // False: the engine does not answer yet; call again later. Nothing is applied until then.
   [[nodiscard]] bool reload_state();
+  // Nothing is applied or written out until reload_state(): the state in the engine is replaced.
+  void pause_apply();
   // How much the file system has left. Not enough: proposals are refused with disk_full.
   void set_space(Space space);
-  // The engine holds damaged data, or all of it was replaced (then reload_state comes first).
-  // Meanwhile this node does not lead when another can, and answers from its own copy only what
-  // nobody else can.
+  // While the engine holds damaged data, this node leads and answers from its own replica only if
+  // no other can. After a repair, reload_state() comes first.
   void set_damaged(bool damaged);
   // The state differs from that of the other replicas. While true, nothing is applied, reads and
   // writes are refused, and leadership is handed over; the replica still stores entries and votes.

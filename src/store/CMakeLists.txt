@@ -1,7 +1,8 @@
 ostraka_module(
   NAME store
   LAYER 3c
-  SOURCES internal/acquaintances.cc internal/checkpointer.cc internal/deletions.cc internal/log_rest.cc
+  SOURCES internal/acquaintances.cc internal/checkpointer.cc internal/deletions.cc
+          internal/engine_replacement.cc internal/log_rest.cc
           internal/quarantine.cc internal/recovery.cc internal/repair.cc internal/rollback.cc
           internal/scrubber.cc internal/silence.cc
           internal/snapshot_bounds.cc internal/staged_snapshot.cc
@@ -10,7 +11,7 @@ ostraka_module(
           piece_salvage.cc
   HEADERS integrity_status.h piece_salvage.h salvage.h shared_bytes.h store.h
   INTERNAL_HEADERS internal/acquaintances.h internal/budgets.h internal/checkpointer.h
-                   internal/context.h internal/quarantine.h internal/salvage_entries.h
+                   internal/context.h internal/engine_replacement.h internal/quarantine.h internal/salvage_entries.h
                    internal/deletions.h internal/log_rest.h internal/peer_link.h internal/recovery.h internal/repair.h
                    internal/scrubber.h internal/shard_walk.h internal/silence.h internal/snapshot_frame.h
                    internal/snapshot_bounds.h internal/snapshot_receiver.h

@@ -429,6 +429,9 @@ void Cluster::boot(Machine& machine) {
   options.snapshot_window = given.snapshot_window;
   options.snapshot_timeout = given.snapshot_timeout;
   options.scrub_interval = given.scrub_interval;
+  options.guest_log = given.guest_log;
+  options.guest_rows = given.guest_rows;
+  options.may_drop_guest_rows = given.may_drop_guest_rows;
   options.self = machine.id;
   options.seed = prng_.next();
   options.protocol_engine = options_.protocol_engine;

@@ -57,6 +57,31 @@ TEST_P(Newcomer, DoesNotVoteWhenItIsTheSecond) {
   EXPECT_FALSE(answers_a_candidate(cluster));
 }
 
+// A heartbeat for the deleted replica was held up in the network. It names entries that the new one
+// never had, which must not count as a lost log: that would bar the whole node.
+TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  Store& store = *cluster.machine(model::NodeId(1)).process->store;
+  const auto open = [&store] {
+    return store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value();
+  };
+  ASSERT_TRUE(open());
+  store.set_deaf(std::vector{kSecondShard});
+  store.delete_piece(kSecondShard);
+  ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
+  store.set_deaf(std::vector<model::ShardId>());
+  ASSERT_TRUE(open());
+
+  peer::ReceivedMessage late{.shard = kSecondShard, .message = {}, .payloads = {}};
+  late.message.from = model::NodeId(2);
+  late.message.to = model::NodeId(1);
+  late.message.kind = protocol::find_engine(GetParam())->heartbeat;
+  late.message.term = model::Term(0x10002);  // in Multi-Paxos, a ballot of node 2
+  late.message.hint_index = model::LogIndex(142);
+  store.on_protocol_message(late);
+  EXPECT_EQ(store.find(kSecondShard)->protocol().status().term, model::Term());
+}
+
 // Without that copy the shard may have no majority, for the merge or for the thaw.
 TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
   Cluster cluster({.store = {}, .protocol_engine = GetParam()});

@@ -77,6 +77,29 @@ TEST_F(Repairs, AFollowerGetsAWholeCopyWhileItGoesOnStoring) {
   EXPECT_EQ(cluster_.get(damaged, "more29", ReadKind::stale), std::string(500, 'v'));
 }
 
+TEST_F(Repairs, TheNodeStillKnowsWhichReplicasItHasDeleted) {
+  const model::NodeId damaged = other_than(cluster_.leader());
+  const model::ShardId deleted(77);
+  const auto batch = engine(damaged).new_batch();
+  kv::bury(*batch, deleted);
+  ASSERT_TRUE(engine(damaged).write(*batch).has_value());
+  engine(damaged).spoil(cluster_.replica(damaged)->state_machine().ranges());
+  expect_repaired(damaged);
+  EXPECT_EQ(kv::is_buried(engine(damaged), deleted), true);
+}
+
+TEST_F(Repairs, ASnapshotThatTheDamagedEngineRefusesGoesIntoTheNewOne) {
+  const model::NodeId damaged = other_than(cluster_.leader());
+  cluster_.isolate(damaged);
+  write("more", 400);  // beyond what the leader keeps of its log
+  engine(damaged).spoil();
+  engine(damaged).refuse_tables(base::ErrorCode::corruption);
+  ASSERT_TRUE(cluster_.run_until([&] { return status(damaged).damage.has_value(); }));
+  cluster_.heal();
+  expect_repaired(damaged);
+  EXPECT_EQ(status(damaged).snapshots_installed, 1U);
+}
+
 TEST_F(Repairs, ALeaderGivesWayFirst) {
   const model::NodeId damaged = cluster_.leader();
   engine(damaged).spoil();
@@ -109,7 +132,28 @@ TEST_F(Repairs, ReadingEverythingFindsDamageBeforeAClient) {
   EXPECT_EQ(status(damaged).scrub.damages, 1U);
 }
 
-TEST(RepairsOfSeveralShards, TheOthersKeepTheirData) {
+TEST(RepairsWithGuestRows, WaitUntilUnreadableOnesMayBeDropped) {
+  bool may_drop = false;
+  ClusterOptions options = small_log();
+  options.store.guest_log = model::kHomeShard;  // any log that exists
+  options.store.guest_rows = {{.family = port::Family::data, .lower = "\xf0", .upper = "\xf1"}};
+  options.store.may_drop_guest_rows = [&may_drop] { return may_drop; };
+  Cluster cluster(std::move(options));
+  ASSERT_TRUE(cluster.elect());
+  ASSERT_TRUE(cluster.put("k", "v"));
+  Process& process = *cluster.machine(model::NodeId(cluster.leader().value() % 3 + 1)).process;
+  process.engine->spoil();
+  cluster.run(base::Duration::seconds(20));
+  EXPECT_TRUE(process.store->status().damage.has_value());
+  EXPECT_EQ(process.store->status().repairs, 0U);
+  may_drop = true;
+  EXPECT_TRUE(cluster.run_until([&] { return process.store->status().repairs == 1; }));
+}
+
+class RepairsOfSeveralShards : public ::testing::TestWithParam<bool> {};
+INSTANTIATE_TEST_SUITE_P(OneOrBothDamaged, RepairsOfSeveralShards, ::testing::Bool());
+
+TEST_P(RepairsOfSeveralShards, AllHaveTheirDataAfterwards) {
   ClusterOptions options = small_log();
   options.shards = 2;
   Cluster cluster(std::move(options));
@@ -128,7 +172,11 @@ TEST(RepairsOfSeveralShards, TheOthersKeepTheirData) {
   ASSERT_TRUE(cluster.run_until(converged));
   const model::NodeId damaged(cluster.leader().value() % 3 + 1);
   Process& process = *cluster.machine(damaged).process;
-  process.engine->spoil(cluster.replica(damaged)->state_machine().ranges());
+  if (GetParam()) {
+    process.engine->spoil();
+  } else {
+    process.engine->spoil(cluster.replica(damaged)->state_machine().ranges());
+  }
   write("more", 30);
   ASSERT_TRUE(cluster.run_until([&] { return process.store->status().repairs == 1; }))
       << cluster.describe() << cluster.describe(kSecondShard);

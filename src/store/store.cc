@@ -35,6 +35,8 @@ base::Status Store::open_piece(model::ShardId shard,
 
 std::vector<model::ShardId> Store::stored_pieces() { return impl_->stored_pieces(); }
 
+bool Store::has_lost_state(model::ShardId shard) { return impl_->has_lost_state(shard); }
+
 void Store::delete_piece(model::ShardId shard) { impl_->delete_piece(shard); }
 
 void Store::examine_copy(model::ShardId shard,
@@ -90,7 +92,7 @@ void Store::on_protocol_message(peer::ReceivedMessage& received) {
     return;
   }
   if (replica::Replica* replica = impl_->find(received.shard);
-      replica != nullptr && !impl_->must_abstain(*replica, received)) {
+      replica != nullptr && !impl_->is_meant_for_predecessor(*replica, received)) {
     replica->on_message(received.message, received.payloads);
   }
 }

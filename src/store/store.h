@@ -55,9 +55,10 @@ struct Options {
   ProtocolFactory protocol_factory;
 
   // What somebody else keeps in the log and in the engine: it is no piece, and is taken along when
-  // a damaged engine is replaced, if it can be read.
+  // a damaged engine is replaced. If it is unreadable, the repair waits until it may be dropped.
   model::ShardId guest_log;
   std::vector<port::FamilyRange> guest_rows;
+  std::function<bool()> may_drop_guest_rows = [] { return false; };
 
   // A checkpoint is forced when the un-flushed log of a shard exceeds this many bytes, or is older
   // than this. Higher: the engine writes larger pieces, and less often the same key; a restart
@@ -226,6 +227,9 @@ class Store final {
                                         kv::StateMachineOptions state);
   // Pieces that have something on this disk, open or not; one that is being deleted is none.
   [[nodiscard]] std::vector<model::ShardId> stored_pieces();
+  // Of a log without state: it is not the remainder of a deletion or a merge, and a consensus group
+  // may count on its vote and entries.
+  [[nodiscard]] bool has_lost_state(model::ShardId shard);
   // This node's copy of a piece goes, for good: closed at once, then deleted, durably. Only when no
   // configuration that may be in force has this node. After a crash in between it is there again,
   // whole or not, and is to be deleted again.

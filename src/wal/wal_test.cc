@@ -82,6 +82,15 @@ TEST_F(WalTest, ANewOwnerMayUseTheCookiesOfTheOneBefore) {
   EXPECT_EQ(first.told.size(), 1U);
 }
 
+TEST_F(WalTest, ADetachedOwnerIsToldNothing) {
+  Owner owner;
+  world_.wal().attach(kA, owner);
+  world_.wal().reset(kA, 9, {}, {}, {});
+  world_.wal().detach(kA);
+  world_.run();
+  EXPECT_TRUE(owner.told.empty());
+}
+
 TEST_F(WalTest, EverythingOfATurnIsOneSync) {
   for (std::uint64_t i = 1; i <= 50; ++i) {
     world_.append(kA, World::entries(i, {"payload"}));

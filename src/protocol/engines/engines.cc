@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace ostraka::protocol {
 namespace {
@@ -32,11 +33,14 @@ constexpr std::array<std::uint8_t, 2> kinds(Kind first, Kind second) {
 }
 
 constexpr std::array<Engine, 3> kEngines{{
-    {"raft", 1, make_raft, false, kinds(raft::MessageKind::pre_vote, raft::MessageKind::vote)},
+    {"raft", 1, make_raft, false, kinds(raft::MessageKind::pre_vote, raft::MessageKind::vote),
+     std::to_underlying(raft::MessageKind::heartbeat)},
     {"multi-paxos", 2, make_multi_paxos, true,
-     kinds(multi_paxos::MessageKind::pre_prepare, multi_paxos::MessageKind::prepare)},
+     kinds(multi_paxos::MessageKind::pre_prepare, multi_paxos::MessageKind::prepare),
+     std::to_underlying(multi_paxos::MessageKind::heartbeat)},
     {"zab", 3, make_zab, false,
-     kinds(zab::MessageKind::notification, zab::MessageKind::notification)},
+     kinds(zab::MessageKind::notification, zab::MessageKind::notification),
+     std::to_underlying(zab::MessageKind::ping)},
 }};
 
 }  // namespace
@@ -64,5 +68,7 @@ std::string engine_names() {
 std::unique_ptr<Protocol> make_appointed(const ProtocolParts& parts) {
   return std::make_unique<appointed::Appointed>(parts);
 }
+
+std::uint8_t appointed_heartbeat() { return std::to_underlying(appointed::MessageKind::heartbeat); }
 
 }  // namespace ostraka::protocol

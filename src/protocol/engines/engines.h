@@ -22,6 +22,8 @@ struct Engine {
   bool keeps_slots = false;  // Protocol::keeps_slots() of what it makes
   // Kinds of the messages by which a candidate asks for support.
   std::array<std::uint8_t, 2> canvassing = {};
+  // Kind of the leader's heartbeat. Its `hint_index` is what the receiver has acknowledged.
+  std::uint8_t heartbeat = 0;
 };
 
 // What a cluster has that was not told otherwise, and what a directory or a greeting of a version
@@ -36,5 +38,6 @@ inline constexpr std::string_view kDefaultEngine = "raft";
 [[nodiscard]] std::string engine_names();
 // Of shards that are model::is_appointed(), whatever the cluster's engine is.
 [[nodiscard]] std::unique_ptr<Protocol> make_appointed(const ProtocolParts& parts);
+[[nodiscard]] std::uint8_t appointed_heartbeat();
 
 }  // namespace ostraka::protocol

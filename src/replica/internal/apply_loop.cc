@@ -55,7 +55,7 @@ void ApplyLoop::set_disk_full(bool full) {
 
 void ApplyLoop::hold(bool held) {
   OSTRAKA_ASSERT(!applying_, "apply is not stopped in the middle of a batch");
-  released_ = held_ && !held;
+  has_skipped_ = held_ && !held;
   held_ = held;
   reading_ = false;
   ++read_epoch_;
@@ -63,13 +63,13 @@ void ApplyLoop::hold(bool held) {
 }
 
 void ApplyLoop::run() {
-  if (paused() || suspended_ || reading_ || error_.has_value()) {
+  if (stopped_ || paused() || suspended_ || reading_ || error_.has_value()) {
     return;
   }
   // A rebuilt state skips entries. If no further entry follows, the protocol would go on believing
   // that they are unapplied, and might never campaign.
-  if (released_ && env_.state_machine.applied() <= target_) {
-    released_ = false;
+  if (has_skipped_ && env_.state_machine.applied() <= target_) {
+    has_skipped_ = false;
     run_later_.post();
     env_.observer.on_applied(env_.state_machine.applied());
     return;
@@ -128,7 +128,7 @@ void ApplyLoop::read_log(model::LogIndex first) {
   env_.log.read(env_.shard, first, target_.next(), env_.options.apply_bytes_per_turn,
                 [this, epoch = read_epoch_,
                  alive = guard_.token()](base::Result<std::vector<port::LogEntry>> entries) {
-                  if (*alive && epoch == read_epoch_) {
+                  if (*alive && !stopped_ && epoch == read_epoch_) {
                     on_read(std::move(entries));
                   }
                 });

@@ -57,9 +57,13 @@ class ApplyLoop {
 
   // Everything up to `index` is committed and durable here.
   void advance(model::LogIndex index);
+  // For good, also if a run is already scheduled. May be called inside an apply.
+  void stop() { stopped_ = true; }
   // No apply between pause() and resume(): the state is being replaced.
   void pause();
   void resume();
+  // The state that was loaded is ahead of what was applied here.
+  void note_skipped() { has_skipped_ = true; }
   // An engine cannot reopen on a full disk, so its I/O errors are tolerated for as long.
   void set_disk_full(bool full);
   // Stops applying for a diverged replica. Unlike pause() it outlasts reloads of the state.
@@ -82,8 +86,9 @@ class ApplyLoop {
   model::LogIndex target_;
   std::vector<port::LogEntry> batch_;
   bool held_ = false;
-  bool released_ = false;  // a hold has ended, and the observer does not know the new index yet
+  bool has_skipped_ = false;  // a hold has ended, and the observer does not know the new index yet
   bool paused_ = false;
+  bool stopped_ = false;
   bool applying_ = false;
   bool reading_ = false;
   bool suspended_ = false;

@@ -22,6 +22,13 @@ constexpr base::Duration kLateTimer = base::Duration::milliseconds(200);
 constexpr base::Duration kAcquainted = base::Duration::milliseconds(200);
 // What the log absorbs is mostly there at once, and after a restart as soon as it was replayed.
 constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
+// By then a new leader knows how much of its log each follower has.
+constexpr base::Duration kCatchUpMax = base::Duration::seconds(2);
+
+bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) {
+  const auto peer = std::ranges::find(status.peers, node, &protocol::PeerStatus::id);
+  return peer != status.peers.end() && peer->match.next() < status.first_index;
+}
 
 }  // namespace
 
@@ -147,12 +154,21 @@ void Replica::Impl::hand_over_unfit() {
     parts_.host.on_fitness(parts_.shard, health_.told);
   }
   ++counters_.handed_over;
+  if (health_.damage.has_value() && parts_.executor.now() - health_.role_since >= kCatchUpMax &&
+      needs_snapshot(parts_.protocol->status(), heir)) {
+    // No transfer can finish, because damaged data yields no snapshot. In Multi-Paxos the others
+    // may hold those slots under an older ballot, and recover them in an election.
+    feed(protocol::StepDown{});
+    return;
+  }
   feed(protocol::TransferLeadership{next_request(), heir});
 }
 
 bool Replica::Impl::has_others() const {
   const model::Configuration& now = parts_.protocol->configuration();
-  return now.voters.size() + now.voters_outgoing.size() > 1;
+  const auto is_other = [this](const model::Member& voter) { return voter.id != parts_.self; };
+  return std::ranges::any_of(now.voters, is_other) ||
+         std::ranges::any_of(now.voters_outgoing, is_other);
 }
 
 // Not at once: whoever asks is in the middle of a read, an apply, or a step.

@@ -143,6 +143,7 @@ void Replica::Impl::stop() {
   }
   count_awake(false);
   work_.stop();
+  apply_loop_.stop();  // its host has forgotten it, and could not follow a split or merge
   sleep_.timer.reset();
   housekeeping_.timers.clear();
   housekeeping_.disk_full_timer.reset();
@@ -288,6 +289,9 @@ bool Replica::Impl::reload_state() {
   }
   flags_.engine_full = false;
   settle_disk_full();
+  if (loaded->index > housekeeping_.told_applied) {
+    apply_loop_.note_skipped();
+  }
   apply_loop_.resume();
   // The engine has lost the split that created this shard. Its own log cannot recreate the state.
   if (loaded->index.is_none() && parts_.shard != model::kHomeShard &&

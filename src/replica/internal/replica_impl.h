@@ -2,8 +2,7 @@
 //
 // Re-entrancy: an event that arrives while a step (or an apply) is under way is queued and stepped
 // behind it, in order. While the log is being reset behind an installed snapshot all events wait,
-// so that nothing is appended to a log that is being replaced.
-// Threads: the shard's reactor.
+// so that nothing is appended to a log that is being replaced. Threads: the shard's reactor.
 #pragma once
 
 #include "kv/state_machine.h"
@@ -62,6 +61,7 @@ class Replica::Impl final : public Driver,
   void fail(base::Error reason);
   model::LogIndex write_out();
   [[nodiscard]] bool reload_state();
+  void pause_apply() { apply_loop_.pause(); }
   void set_space(Space space);
   void set_damaged(bool damaged);
   void set_diverged(bool diverged);

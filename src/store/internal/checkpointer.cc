@@ -1,6 +1,7 @@
 #include "store/internal/checkpointer.h"
 
 #include "base/assert.h"
+#include "store/internal/engine_replacement.h"
 
 #include <algorithm>
 #include <optional>
@@ -138,8 +139,7 @@ void Checkpointer::on_kept(model::ShardId shard, model::LogIndex index) {
   }
 }
 
-void Checkpointer::on_replaced(model::ShardId shard, model::LogIndex index) {
-  on_kept(shard, index);
+void Checkpointer::reload() {
   // No engine has epoch 0, so the next tick tries again.
   engine_epoch_ = on_reopened_() ? context_.environment().engine.epoch() : 0;
 }
@@ -360,7 +360,8 @@ Microseconds Checkpointer::compact(model::ShardId id, Shard& shard) {
   }
   const std::uint64_t pinned_max =
       std::min<std::uint64_t>(options.log_keep_bytes, shard.kept.allowance());
-  if (context_.is_damaged() && pinned <= kSnapshotKeepFactor * pinned_max) {
+  if (context_.is_damaged() &&
+      (pinned <= kSnapshotKeepFactor * pinned_max || context_.engine_replacement().is_running())) {
     return kLook;  // the snapshot that replaces the state may be older than it
   }
   if (keeps && pinned <= pinned_max) {

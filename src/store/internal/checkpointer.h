@@ -59,9 +59,8 @@ class Checkpointer {
   void renew_log();
   // The engine holds the state at `index` now, perhaps an earlier one than before.
   void on_kept(model::ShardId shard, model::LogIndex index);
-  // The engine holds the state at `index` now and nothing else, an earlier one than before: the
-  // shards load it and replay the log behind it.
-  void on_replaced(model::ShardId shard, model::LogIndex index);
+  // All shards load their state from the engine again, and replay their logs from there.
+  void reload();
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
   // As of the last look at the file system.
   [[nodiscard]] bool lacks_room() const { return space_.left != replica::Space::enough; }

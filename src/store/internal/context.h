@@ -10,6 +10,7 @@
 namespace ostraka::store {
 
 class Checkpointer;
+class EngineReplacement;
 class Rollback;
 
 class Context {
@@ -32,7 +33,11 @@ class Context {
   [[nodiscard]] virtual bool is_diverged(model::ShardId shard) const = 0;
   // Entries of the log were found damaged: a checkpoint lets go of them.
   virtual void on_log_damage(const base::Error& damage) = 0;
-  // All that the engine held was replaced by the state at `index`, beneath the replica.
+  [[nodiscard]] virtual EngineReplacement& engine_replacement() = 0;
+  // No installation or deletion is half done.
+  [[nodiscard]] virtual bool is_engine_settled() const = 0;
+  // The shard's state in the engine was replaced by that at `index`, without the protocol's
+  // knowledge. Checkpointer::reload() must follow.
   virtual void on_replaced(model::ShardId shard, model::LogIndex index) = 0;
   // The engine holds the state at `index` durably (an ingest needs no flush).
   virtual void on_installed(model::ShardId shard, model::LogIndex index) = 0;
@@ -51,7 +56,8 @@ class Context {
   [[nodiscard]] virtual bool wants_snapshot(model::ShardId shard) const = 0;
   // A shard was split, and the part that has some of its keys is not open yet.
   [[nodiscard]] virtual bool awaits_child() const = 0;
-  // A snapshot of the shard, or of one that has absorbed it, is on its way into the engine.
+  // A snapshot of the shard or of one that has absorbed it, or a whole new engine, is being
+  // installed.
   [[nodiscard]] virtual bool is_installing(model::ShardId shard) const = 0;
 };
 

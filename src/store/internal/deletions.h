@@ -47,11 +47,6 @@ class Deletions {
     bool is_remembered = false;
     bool erasing = false;  // a flush is under way that makes it durable
   };
-  // The log tells every shard that it ever had of full disks.
-  struct Nobody final : port::DurableListener {
-    void on_durable(std::uint64_t /*cookie*/) override {}
-    void on_space(bool /*full*/) override {}
-  };
 
   void work();
   void erase_state(Running& running);
@@ -62,7 +57,6 @@ class Deletions {
 
   Context& context_;
   std::map<model::ShardId, std::unique_ptr<Running>> running_;
-  Nobody nobody_;
   std::unique_ptr<port::Timer> timer_;
   std::shared_ptr<bool> alive_;
 };

@@ -27,6 +27,7 @@ void ask_for_snapshot(Context& context, model::ShardId shard, model::LogIndex at
 Repair::Repair(Context& context, OnChange on_change)
     : context_(context),
       on_change_(std::move(on_change)),
+      replacement_(context, [this] { end(); }),
       timer_(context.environment().executor.make_timer([this] { tick(); })) {}
 
 void Repair::begin(const base::Error& damage) {
@@ -38,9 +39,6 @@ void Repair::begin(const base::Error& damage) {
 }
 
 void Repair::end() {
-  if (!damage_.has_value()) {
-    return;
-  }
   damage_.reset();
   ++completed_;
   if (timer_ != nullptr) {
@@ -59,8 +57,11 @@ void Repair::tick() {
     on_change_(damage_);
   }
   for (const model::ShardId shard : context_.shards()) {
-    replica::Replica& replica = *context_.find(shard);
-    replica.set_damaged(true);
+    context_.find(shard)->set_damaged(true);
+  }
+  replacement_.attempt();
+  for (const model::ShardId shard : replacement_.shards_to_fetch()) {
+    const replica::Replica& replica = *context_.find(shard);
     // A leader hands over first, if there is anybody.
     if (!replica.leads() && !replica.leader().is_none()) {
       // What the log here begins behind: an older snapshot would leave a gap.

@@ -1,16 +1,15 @@
-// Damaged data of the engine is fetched again from the leader: a whole snapshot, beneath the
-// protocol, which goes on with the log and the hard state of this node.
+// Drives the repair of a damaged engine: asks the leaders for snapshots until EngineReplacement has
+// built a new one. The replication protocol keeps running with this node's log and hard state.
 //
-// From the first word of damage until everything is replaced, the replicas are told that their copy
-// is damaged, the log keeps what a snapshot needs behind it, and the leader is asked for one. A
-// snapshot that the protocol has no use for, since the log has its entries, replaces the engine
-// here (SnapshotReceiver). Threads: one reactor.
+// From the first report of damage until the replacement, the replicas know that their data is
+// damaged, and the log is not compacted (within a bound). Threads: one reactor.
 #pragma once
 
 #include "base/result.h"
 #include "model/ids.h"
 #include "port/executor.h"
 #include "store/internal/context.h"
+#include "store/internal/engine_replacement.h"
 
 #include <functional>
 #include <memory>
@@ -31,18 +30,20 @@ class Repair {
 
   // Stored data was found damaged; the first word counts. May be called from within anything.
   void begin(const base::Error& damage);
-  // Everything was replaced, and the replicas have loaded their state again.
-  void end();
   void stop();
   [[nodiscard]] bool active() const { return damage_.has_value(); }
   [[nodiscard]] const std::optional<base::Error>& damage() const { return damage_; }
   [[nodiscard]] std::uint64_t completed() const { return completed_; }
+  [[nodiscard]] EngineReplacement& replacement() { return replacement_; }
+  [[nodiscard]] bool is_replacing() const { return replacement_.is_running(); }
 
  private:
   void tick();
+  void end();
 
   Context& context_;
   OnChange on_change_;
+  EngineReplacement replacement_;
   std::optional<base::Error> damage_;
   bool told_ = false;  // the replicas, and people
   std::uint64_t completed_ = 0;

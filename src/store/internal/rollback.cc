@@ -57,12 +57,15 @@ bool Rollback::is_in_change(model::ShardId shard) const {
 }
 
 bool Rollback::reload(const std::set<model::ShardId>& pieces) {
+  if (context_.engine_replacement().is_running()) {
+    return false;
+  }
   // Replicas that are installing a snapshot load later, and rely on an engine that answers.
   const base::Result<bool> probe = kv::is_buried(context_.environment().engine, model::kHomeShard);
   bool all = probe.has_value() || probe.error().code == base::ErrorCode::corruption;
   for (const model::ShardId shard : context_.shards()) {
     replica::Replica* const replica = context_.find(shard);
-    all = (replica == nullptr || replica->reload_state()) && all;
+    all = (replica == nullptr || context_.is_installing(shard) || replica->reload_state()) && all;
   }
   if (!all) {
     return false;

@@ -8,10 +8,6 @@
 namespace ostraka::store {
 namespace {
 
-bool is_absorbed(const kv::StateMachine& state) {
-  return state.freeze().has_value() && state.freeze()->absorbed;
-}
-
 void add_keys(model::ShardId shard, const model::ShardBounds& bounds,
               std::vector<port::FamilyRange>& ranges) {
   for (port::FamilyRange& range : kv::ranges_of(shard, bounds)) {
@@ -58,6 +54,10 @@ void add_split_off(Context& context, model::ShardId shard, model::ShardBounds he
 
 }  // namespace
 
+bool is_absorbed(const kv::StateMachine& state) {
+  return state.freeze().has_value() && state.freeze()->absorbed;
+}
+
 Replaced replaced_by(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
   Replaced replaced{.ranges = kv::ranges_of(shard, incoming), .merged = {}};
   for (const model::ShardId each : context.shards()) {
@@ -79,7 +79,7 @@ Replaced replaced_by(Context& context, model::ShardId shard, const model::ShardB
 bool may_replace(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
   const auto is_of_the_past = [&](model::ShardId other) {
     const model::ShardBounds& theirs = *context.find(other)->state_machine().bounds();
-    return !context.is_damaged() && theirs.epoch < incoming.epoch && theirs.lower > incoming.lower;
+    return theirs.epoch < incoming.epoch && theirs.lower > incoming.lower;
   };
   // A child that is not open is not among those. A damaged engine needs its snapshot first.
   if (context.awaits_child() && !context.is_damaged()) {
@@ -87,6 +87,16 @@ bool may_replace(Context& context, model::ShardId shard, const model::ShardBound
   }
   return !is_absorbed(context.find(shard)->state_machine()) &&
          std::ranges::all_of(replaced_by(context, shard, incoming).merged, is_of_the_past);
+}
+
+bool skips_merge(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
+  const std::optional<model::ShardBounds>& held = context.find(shard)->state_machine().bounds();
+  const bool is_newer = !held.has_value() || held->epoch < incoming.epoch;
+  return std::ranges::any_of(context.shards(), [&](model::ShardId other) {
+    const kv::StateMachine& state = context.find(other)->state_machine();
+    return other != shard && state.bounds().has_value() && overlap(*state.bounds(), incoming) &&
+           (is_newer || !is_absorbed(state));
+  });
 }
 
 void keep_absorbed(Context& context, model::ShardId shard, const model::ShardBounds& incoming,

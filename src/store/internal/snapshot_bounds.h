@@ -29,4 +29,11 @@ struct Replaced {
 void keep_absorbed(Context& context, model::ShardId shard, const model::ShardBounds& incoming,
                    port::WriteBatch& batch);
 
+// Whether the snapshot has keys of another replica here that this shard's replica has yet to
+// absorb, or has to absorb again because it went back to its state in the engine.
+[[nodiscard]] bool skips_merge(Context& context, model::ShardId shard,
+                               const model::ShardBounds& incoming);
+// Whether the left neighbour has taken the keys of this shard.
+[[nodiscard]] bool is_absorbed(const kv::StateMachine& state);
+
 }  // namespace ostraka::store

@@ -5,6 +5,7 @@
 #include "codec/configuration.h"
 #include "codec/directory.h"
 #include "store/internal/checkpointer.h"
+#include "store/internal/engine_replacement.h"
 #include "store/internal/rollback.h"
 #include "store/internal/snapshot_bounds.h"
 
@@ -37,8 +38,11 @@ struct SnapshotReceiver::Incoming {
   std::size_t file = 0;
   std::uint64_t offset = 0;
   std::uint64_t checksum = 0;
-  bool waits = false;  // the installation failed, and is tried again
-  int failures = 0;    // in a row, other than by a full disk
+  Purpose purpose = Purpose::install;
+  bool waits = false;              // the installation failed, and is tried again
+  int failures = 0;                // in a row, other than by a full disk
+  bool has_met_damage = false;     // the damaged engine does not take it
+  bool awaits_new_engine = false;  // EngineReplacement installs it
 };
 
 SnapshotReceiver::SnapshotReceiver(Context& context)
@@ -102,6 +106,12 @@ bool SnapshotReceiver::is_installing(model::ShardId shard) const {
   return found != incoming_.end() && found->second->state == Incoming::State::installing;
 }
 
+bool SnapshotReceiver::is_ingesting() const {
+  return std::ranges::any_of(incoming_, [](const auto& each) {
+    return each.second->state == Incoming::State::installing && !each.second->awaits_new_engine;
+  });
+}
+
 bool SnapshotReceiver::absorbs(model::ShardId shard) const {
   return std::ranges::any_of(incoming_, [shard](const auto& each) {
     const std::vector<model::ShardId>& merged = each.second->work->merged;
@@ -146,15 +156,28 @@ void SnapshotReceiver::install(model::ShardId shard, const protocol::SnapshotMet
   try_to_install(incoming);
 }
 
+// A damaged engine is tried too, because the replica stands still until it has the snapshot, and
+// the new engine may have to wait for it to apply a merge. A snapshot that replaces merged replicas
+// has no other way, because their state must be removed in the same step.
 void SnapshotReceiver::try_to_install(Incoming& incoming) {
-  if (context_.is_damaged() && incoming.work->merged.empty()) {
-    replace_all(incoming, Purpose::install);
-    return;
+  EngineReplacement& replacement = context_.engine_replacement();
+  if (replacement.is_running()) {
+    // The new engine would lack what goes into the old one now.
+    incoming.work->note(base::fail(base::ErrorCode::busy, "damaged data is being replaced"));
+    retry_later(incoming);
+  } else if (context_.is_damaged() && incoming.has_met_damage && incoming.work->merged.empty()) {
+    incoming.awaits_new_engine = true;
+    replacement.add(incoming.shard,
+                    {incoming.meta, incoming.bounds, incoming.work, [this, shard = incoming.shard] {
+                       incoming_.at(shard)->awaits_new_engine = false;
+                       on_ingested(shard);
+                     }});
+  } else {
+    ingest(incoming);
   }
-  ingest(incoming, Purpose::install);
 }
 
-void SnapshotReceiver::ingest(Incoming& incoming, Purpose purpose) {
+void SnapshotReceiver::ingest(Incoming& incoming) {
   const std::shared_ptr<StagedSnapshot> work = incoming.work;
   // The meta record lies in the shard's own ranges: the tables carry it.
   work->extra = context_.environment().engine.new_batch();
@@ -171,7 +194,7 @@ void SnapshotReceiver::ingest(Incoming& incoming, Purpose purpose) {
       [work] {
         work->note(work->engine.ingest_replacing(work->ranges, work->tables, *work->extra));
       },
-      [this, shard = incoming.shard, work, purpose, alive = alive_] {
+      [this, shard = incoming.shard, work, purpose = incoming.purpose, alive = alive_] {
         work->extra.reset();
         if (*alive && purpose == Purpose::install) {
           on_ingested(shard);
@@ -186,98 +209,37 @@ void SnapshotReceiver::discard(model::ShardId shard) {
   if (found == incoming_.end() || found->second->state != Incoming::State::staged) {
     return;
   }
-  if (context_.is_damaged() && repairs(*found->second)) {
-    prepare(*found->second);
-    replace_all(*found->second, Purpose::repair);
-    return;
-  }
-  if (context_.wants_snapshot(shard) && repairs(*found->second)) {
-    prepare(*found->second);
-    ingest(*found->second, Purpose::repair);
+  Incoming& incoming = *found->second;
+  if ((context_.is_damaged() || context_.wants_snapshot(shard)) &&
+      can_replay_from(*context_.find(shard), incoming.meta)) {
+    repair_with(incoming);
     return;
   }
   // The peer has that state already: as good as delivered.
-  SnapshotReply answer;
-  answer.kind = ReplyKind::installed;
-  answer.transfer = found->second->transfer;
-  reply(found->second->from, shard, answer);
+  acknowledge(incoming);
   drop(shard);
 }
 
-// The protocol has the entries, the engine has lost what they did. The state must be committed as
-// this log tells it, and the log must go on where it ends.
-bool SnapshotReceiver::repairs(const Incoming& incoming) {
-  const protocol::Protocol& protocol = context_.find(incoming.shard)->protocol();
-  const protocol::ProtocolStatus now = protocol.status();
-  const model::Term here = protocol.term_at(incoming.meta.index);
-  return incoming.meta.index <= now.commit && incoming.meta.index.next() >= now.first_index &&
-         (here.is_none() || here == incoming.meta.term);
-}
-
-// Everything is replaced at once, by the snapshot and by what the engine still has of the other
-// shards. Those go on meanwhile; what they write is lost with the old engine, and replayed from the
-// log, which is kept while data is damaged. When one of them cannot be read either, its own
-// snapshot has to come first.
-void SnapshotReceiver::replace_all(Incoming& incoming, Purpose purpose) {
-  const std::shared_ptr<StagedSnapshot> work = incoming.work;
-  work->kept.clear();
-  for (const model::ShardId other : context_.shards()) {
-    if (other != incoming.shard) {
-      if (!context_.checkpoints().is_loaded()) {  // its index and ranges may not be the engine's
-        work->note(base::fail(base::ErrorCode::busy, "the engine was just reopened"));
-      }
-      replica::Replica& replica = *context_.find(other);
-      const model::LogIndex index = replica.write_out();
-      work->kept.push_back({other, index, replica.state_machine().ranges()});
-    }
-  }
-  const Options& options = context_.options();
-  const std::vector<model::ShardId> logged = context_.environment().log.shards();
-  if (std::ranges::find(logged, options.guest_log) != logged.end()) {
-    work->kept.push_back(
-        {.shard = options.guest_log, .index = {}, .ranges = options.guest_rows, .is_guest = true});
-  }
-  work->snapshot = work->engine.snapshot();
-  context_.environment().executor.run_blocking(
-      context_.options().blocking_lane, [work] { work->export_kept(); },
-      [this, shard = incoming.shard, work, purpose, alive = alive_] {
-        work->snapshot.reset();
-        if (*alive) {
-          replace_all_now(shard, work, purpose);
-        }
-      });
-}
-
-void SnapshotReceiver::replace_all_now(model::ShardId shard,
-                                       const std::shared_ptr<StagedSnapshot>& work,
-                                       Purpose purpose) {
-  const auto end = [this, shard, work, purpose, alive = alive_](base::Status status) {
-    work->note(std::move(status));
-    if (!*alive) {
-      return;
-    }
-    if (work->status.has_value()) {
-      for (const StagedSnapshot::Kept& kept : work->kept) {
-        context_.checkpoints().on_kept(kept.shard, kept.index);
-      }
-    }
-    if (purpose == Purpose::repair) {
-      on_replaced(shard);
-    } else {
-      on_ingested(shard);
-    }
-  };
-  if (!work->status.has_value()) {
-    end({});
+void SnapshotReceiver::repair_with(Incoming& incoming) {
+  const model::ShardId shard = incoming.shard;
+  if (context_.engine_replacement().is_running()) {
+    refuse(shard, base::ErrorCode::busy);
     return;
   }
-  std::vector<port::FamilyRange> ranges = work->ranges;
-  std::vector<port::TableFile> tables = work->tables;
-  for (const StagedSnapshot::Kept& kept : work->kept) {
-    ranges.insert(ranges.end(), kept.ranges.begin(), kept.ranges.end());
-    tables.insert(tables.end(), kept.tables.begin(), kept.tables.end());
+  incoming.purpose = Purpose::repair;
+  prepare(incoming);
+  if (!context_.is_damaged() ||
+      (incoming.bounds.has_value() && skips_merge(context_, shard, *incoming.bounds))) {
+    // What the replica wrote behind the ingest would mix its old state with the new one.
+    context_.find(shard)->write_out();
+    context_.find(shard)->pause_apply();
+    ingest(incoming);
+    return;
   }
-  context_.environment().engine.replace_all(std::move(ranges), std::move(tables), end);
+  EngineReplacement::Snapshot snapshot{incoming.meta, incoming.bounds, incoming.work, nullptr};
+  acknowledge(incoming);
+  incoming_.erase(shard);
+  context_.engine_replacement().add(shard, std::move(snapshot));
 }
 
 void SnapshotReceiver::on_replaced(model::ShardId shard) {
@@ -289,14 +251,23 @@ void SnapshotReceiver::on_replaced(model::ShardId shard) {
     drop(shard);
     return;
   }
-  const Incoming& incoming = *found->second;
+  Incoming& incoming = *found->second;
   if (!incoming.work->status.has_value()) {
-    refuse(shard, incoming.work->status.error().code);  // another one will be asked for
+    const base::Error reason = incoming.work->status.error();
+    if (incoming.work->merged.empty()) {
+      refuse(shard, reason.code);  // another one will be asked for
+      context_.checkpoints().reload();
+    } else if (!waits_out(incoming, reason)) {
+      // The merged replicas are closed. A later snapshot would leave their state in the engine.
+      refuse(shard, reason.code);
+      context_.find(shard)->fail(reason);
+    }
     return;
   }
   const model::LogIndex index = incoming.meta.index;
   complete(incoming);
   context_.on_replaced(shard, index);
+  context_.checkpoints().reload();
 }
 
 void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk) {
@@ -328,7 +299,10 @@ void SnapshotReceiver::begin(model::NodeId from, model::ShardId shard, const Sna
       drop(shard);
     }
   }
-  if (incoming_.contains(shard) || incoming_.size() >= context_.options().snapshots_incoming_max) {
+  // Those that wait for a new engine also wait for further snapshots.
+  const auto active = std::ranges::count_if(
+      incoming_, [](const auto& each) { return !each.second->awaits_new_engine; });
+  if (incoming_.contains(shard) || active >= context_.options().snapshots_incoming_max) {
     refusal.error = static_cast<std::uint16_t>(base::ErrorCode::busy);
     reply(from, shard, refusal);
     return;
@@ -492,12 +466,19 @@ bool SnapshotReceiver::waits_out(Incoming& incoming, const base::Error& error) {
   incoming.failures = may_last || context_.checkpoints().lacks_room() ? 0 : incoming.failures + 1;
   if (!may_last &&
       (error.code != base::ErrorCode::io_error || incoming.failures > kFailedInstallsMax)) {
-    return false;
+    incoming.has_met_damage = !incoming.work->status.has_value() && context_.is_damaged();
+    if (!incoming.has_met_damage) {
+      return false;
+    }
   }
   context_.on_install_waits(incoming.shard, error);
+  retry_later(incoming);
+  return true;
+}
+
+void SnapshotReceiver::retry_later(Incoming& incoming) {
   incoming.waits = true;
   again_->arm(context_.environment().executor.now() + kInstallAgain);
-  return true;
 }
 
 void SnapshotReceiver::try_again() {
@@ -518,12 +499,16 @@ void SnapshotReceiver::try_again() {
   }
 }
 
-void SnapshotReceiver::complete(const Incoming& incoming) {
-  ++installed_;
+void SnapshotReceiver::acknowledge(const Incoming& incoming) {
   SnapshotReply answer;
   answer.kind = ReplyKind::installed;
   answer.transfer = incoming.transfer;
   reply(incoming.from, incoming.shard, answer);
+}
+
+void SnapshotReceiver::complete(const Incoming& incoming) {
+  ++installed_;
+  acknowledge(incoming);
   const std::vector<model::ShardId> merged = std::move(incoming.work->merged);
   drop(incoming.shard);
   for (const model::ShardId other : merged) {
@@ -544,16 +529,8 @@ void SnapshotReceiver::refuse(model::ShardId shard, base::ErrorCode code) {
 
 void SnapshotReceiver::drop(model::ShardId shard) {
   const auto found = incoming_.find(shard);
-  const std::shared_ptr<StagedSnapshot> work = found->second->work;
+  remove_files(context_, found->second->work);
   incoming_.erase(found);
-  context_.environment().executor.run_blocking(
-      context_.options().blocking_lane,
-      [work] {
-        work->open_file.reset();
-        // Left-overs are removed at the next start in any case.
-        static_cast<void>(work->files.remove_tree(work->folder));
-      },
-      [] {});
 }
 
 void SnapshotReceiver::reply(model::NodeId to, model::ShardId shard, const SnapshotReply& reply) {

@@ -31,6 +31,8 @@ class SnapshotReceiver {
   // The shard is closed here. What is on its way into the engine gets there.
   void forget(model::ShardId shard);
   [[nodiscard]] bool is_installing(model::ShardId shard) const;
+  // Whether any snapshot is being installed into the present engine.
+  [[nodiscard]] bool is_ingesting() const;
   // A snapshot that is being installed brings the keys of this shard, whose replica is closed.
   [[nodiscard]] bool absorbs(model::ShardId shard) const;
   [[nodiscard]] bool is_receiving(model::ShardId shard) const { return incoming_.contains(shard); }
@@ -55,17 +57,16 @@ class SnapshotReceiver {
   enum class Purpose : std::uint8_t { install, repair };
   void prepare(Incoming& incoming);
   void try_to_install(Incoming& incoming);
-  void ingest(Incoming& incoming, Purpose purpose);
-  void replace_all(Incoming& incoming, Purpose purpose);
-  void replace_all_now(model::ShardId shard, const std::shared_ptr<StagedSnapshot>& work,
-                       Purpose purpose);
-  [[nodiscard]] bool repairs(const Incoming& incoming);
+  void ingest(Incoming& incoming);
+  void repair_with(Incoming& incoming);
   [[nodiscard]] bool may_install(const Incoming& incoming) const;
   void on_replaced(model::ShardId shard);
   void on_ingested(model::ShardId shard);
   // False when the error is final.
   [[nodiscard]] bool waits_out(Incoming& incoming, const base::Error& error);
+  void retry_later(Incoming& incoming);
   void try_again();
+  void acknowledge(const Incoming& incoming);
   void complete(const Incoming& incoming);
   void refuse(model::ShardId shard, base::ErrorCode code);
   void drop(model::ShardId shard);

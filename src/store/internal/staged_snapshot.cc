@@ -50,22 +50,15 @@ void StagedSnapshot::seal() {
   }
 }
 
-void StagedSnapshot::export_kept() {
-  for (Kept& each : kept) {
-    const std::string into = folder + "/kept-" + std::to_string(each.shard.value());
-    note(files.remove_tree(into));  // of an attempt before
-    auto exported = engine.export_ranges(*snapshot, each.ranges, into);
-    if (!exported.has_value() && each.is_guest &&
-        exported.error().code == base::ErrorCode::corruption) {
-      continue;
-    }
-    if (!exported.has_value()) {
-      note(std::unexpected(std::move(exported).error()));
-      return;
-    }
-    each.tables = *std::move(exported);
-    std::erase_if(each.tables, [](const port::TableFile& table) { return table.bytes == 0; });
-  }
+void remove_files(Context& context, std::shared_ptr<StagedSnapshot> snapshot) {
+  context.environment().executor.run_blocking(
+      context.options().blocking_lane,
+      [work = std::move(snapshot)] {
+        work->open_file.reset();
+        // Left-overs are removed at the next start in any case.
+        static_cast<void>(work->files.remove_tree(work->folder));
+      },
+      [] {});
 }
 
 }  // namespace ostraka::store

@@ -6,6 +6,7 @@
 
 #include "base/result.h"
 #include "model/ids.h"
+#include "store/internal/context.h"
 #include "store/store.h"
 
 #include <cstdint>
@@ -16,22 +17,12 @@
 namespace ostraka::store {
 
 struct StagedSnapshot {
-  // What the engine has of another shard, taken along into the one that replaces it.
-  struct Kept {
-    model::ShardId shard;
-    model::LogIndex index;
-    std::vector<port::FamilyRange> ranges;
-    std::vector<port::TableFile> tables = {};
-    bool is_guest = false;  // Options::guest_rows: no snapshot would ever bring them
-  };
-
   StagedSnapshot(Environment& environment, std::string above, std::string own_folder);
 
   void note(base::Status result);
   void write(std::size_t file, std::uint64_t offset, base::ByteView bytes);
   // Makes the folder durable.
   void seal();
-  void export_kept();
 
   port::Engine& engine;
   port::FileSystem& files;
@@ -42,13 +33,14 @@ struct StagedSnapshot {
   std::unique_ptr<port::WriteBatch> extra;
   std::unique_ptr<port::File> open_file;
   base::Status status;
-  std::vector<Kept> kept;              // of the other shards, when everything is replaced
   std::vector<model::ShardId> merged;  // closed, and to be deleted behind the installation
-  std::unique_ptr<port::EngineSnapshot> snapshot;
 
  private:
   [[nodiscard]] base::Status try_write(std::size_t file, std::uint64_t offset,
                                        base::ByteView bytes);
 };
+
+// In the background, behind the jobs that still use the files.
+void remove_files(Context& context, std::shared_ptr<StagedSnapshot> snapshot);
 
 }  // namespace ostraka::store

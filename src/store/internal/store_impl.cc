@@ -56,7 +56,6 @@ Store::Impl::Impl(Environment environment, Options options)
       silence_(*this, wake_queue_),
       born_timer_(environment_.executor.make_timer([this] { open_born(); })),
       merged_timer_(environment_.executor.make_timer([this] { keep_merged(); })) {
-  canvassing_ = protocol::find_engine(options_.protocol_engine)->canvassing;
   if (!options_.protocol_factory) {
     options_.protocol_factory =
         [make = protocol::find_engine(options_.protocol_engine)->make](const ProtocolParts& parts) {
@@ -143,15 +142,29 @@ void Store::Impl::open_born() {
   }
 }
 
-// A node that has given a shard away comes back to it as a learner. Who asks its new, empty copy
-// for a vote counts by the members of the old one, whose acknowledgements are forgotten. Other
-// empty copies may be voters, and needed: those that have missed a split.
-bool Store::Impl::must_abstain(const replica::Replica& copy,
-                               const peer::ReceivedMessage& received) {
-  return std::ranges::find(canvassing_, received.message.kind) != canvassing_.end() &&
-         !model::is_appointed(received.shard) && pieces_.contains(received.shard) &&
-         copy.protocol().configuration().voters.empty() &&
+// A node that has given a shard away comes back to it as a learner, and has forgotten what its old
+// replica acknowledged. A candidate that asks the empty replica for a vote counts by the members of
+// the old one. A heartbeat that names an acknowledgement would look like a lost log. Other empty
+// replicas may be voters, and needed: those that have missed a split.
+bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
+                                           const peer::ReceivedMessage& received) {
+  const protocol::Message& message = received.message;
+  const bool is_appointed = model::is_appointed(received.shard);
+  const bool is_vote_request =
+      !is_appointed &&
+      std::ranges::find(engine_.canvassing, message.kind) != engine_.canvassing.end();
+  const bool names_acknowledgement =
+      message.kind == (is_appointed ? protocol::appointed_heartbeat() : engine_.heartbeat) &&
+      !message.hint_index.is_none();
+  return (is_vote_request || names_acknowledgement) &&
+         copy.protocol().configuration().voters.empty() && pieces_.contains(received.shard) &&
          kv::had_copy(environment_.engine, received.shard).value_or(true);
+}
+
+bool Store::Impl::has_lost_state(model::ShardId shard) {
+  return !model::is_appointed(shard) &&
+         !kv::is_buried(environment_.engine, shard).value_or(false) &&
+         !kv::had_copy(environment_.engine, shard).value_or(false);
 }
 
 bool Store::Impl::has_frozen(model::ShardId right, model::LogIndex frozen_at) {
@@ -349,6 +362,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   receiver_.forget(shard);
   quarantine_.on_closed(shard);
   closed->stop();
+  environment_.log.detach(shard);  // it would tell the destroyed replica of a full disk
   if (listener_ != nullptr) {
     listener_->on_closed(*closed);
   }
@@ -458,7 +472,6 @@ replica::Replica* Store::Impl::find(model::ShardId shard) {
 void Store::Impl::on_installed(model::ShardId shard, model::LogIndex index) {
   quarantine_.on_replaced(shard, index);
   checkpointer_.set_flushed(shard, index);
-  repair_.end();  // a damaged engine was replaced as a whole
 }
 
 void Store::Impl::on_install_waits(model::ShardId shard, const base::Error& reason) {
@@ -469,8 +482,7 @@ void Store::Impl::on_install_waits(model::ShardId shard, const base::Error& reas
 
 void Store::Impl::on_replaced(model::ShardId shard, model::LogIndex index) {
   quarantine_.on_replaced(shard, index);
-  checkpointer_.on_replaced(shard, index);
-  repair_.end();
+  checkpointer_.on_kept(shard, index);
 }
 
 base::Status Store::Impl::quarantine(model::ShardId shard, model::LogIndex checked_at,

@@ -76,8 +76,9 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] bool is_going(model::ShardId shard) const {
     return std::ranges::binary_search(going_, shard) || rollback_.defers_deletion(shard);
   }
-  [[nodiscard]] bool must_abstain(const replica::Replica& copy,
-                                  const peer::ReceivedMessage& received);
+  [[nodiscard]] bool is_meant_for_predecessor(const replica::Replica& copy,
+                                              const peer::ReceivedMessage& received);
+  [[nodiscard]] bool has_lost_state(model::ShardId shard);
 
   // Context
   [[nodiscard]] Environment& environment() override { return environment_; }
@@ -91,6 +92,10 @@ class Store::Impl final : public Context, public replica::Host {
     return quarantine_.is_diverged(shard);
   }
   void on_log_damage(const base::Error& damage) override;
+  [[nodiscard]] EngineReplacement& engine_replacement() override { return repair_.replacement(); }
+  [[nodiscard]] bool is_engine_settled() const override {
+    return !receiver_.is_ingesting() && !deletions_.any();
+  }
   void on_replaced(model::ShardId shard, model::LogIndex index) override;
   [[nodiscard]] std::unique_ptr<replica::Replica> close(model::ShardId shard) override;
   void delete_piece(model::ShardId shard) override {
@@ -109,7 +114,7 @@ class Store::Impl final : public Context, public replica::Host {
   }
   [[nodiscard]] bool awaits_child() const override { return !born_.empty(); }
   [[nodiscard]] bool is_installing(model::ShardId shard) const override {
-    return receiver_.is_installing(shard) || receiver_.absorbs(shard);
+    return receiver_.is_installing(shard) || receiver_.absorbs(shard) || repair_.is_replacing();
   }
 
   // replica::Host
@@ -193,7 +198,7 @@ class Store::Impl final : public Context, public replica::Host {
   kv::StateMachineOptions piece_options_;
   bool deaf_ = false;
   std::vector<model::ShardId> going_;
-  std::array<std::uint8_t, 2> canvassing_ = {};  // of the engine
+  const protocol::Engine& engine_ = *protocol::find_engine(options_.protocol_engine);
 };
 
 }  // namespace ostraka::store

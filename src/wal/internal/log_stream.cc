@@ -171,9 +171,10 @@ void LogStream::attach(model::ShardId shard, port::DurableListener& listener) {
   state.formed_cookie = 0;
   state.told_cookie = 0;
   if (flags_.full_told) {
-    executor_.post([this, alive = alive_, &listener] {
-      if (*alive && flags_.full_told) {
-        listener.on_space(true);
+    executor_.post([this, alive = alive_, shard] {
+      // The listener may have been replaced and destroyed meanwhile.
+      if (*alive && flags_.full_told && state_of(shard).listener != nullptr) {
+        state_of(shard).listener->on_space(true);
       }
     });
   }

@@ -1,0 +1,54 @@
+"""One damaged table holds keys of several shards. The node fetches all of them again, without a
+restart, and then has the same data as the others."""
+
+import os
+import sys
+
+from corruption_test import flip
+from harness import Cluster, wait_until
+from shards_test import ostraka
+
+DATABASE = 17
+KEYS = 3000
+
+
+def damage_largest_table(node):
+    """Many data blocks, but not the index and the footer at the end of the file."""
+    path = max((node.folder / "engine").glob("*.sst"), key=lambda each: each.stat().st_size)
+    for offset in range(0, path.stat().st_size * 3 // 4, 20_000):
+        flip(path, offset, 16)
+
+
+def main():
+    with Cluster(3) as cluster:
+        cluster.start_all()
+        cluster.wait_for_leader()
+        first, _, victim = cluster.nodes
+        ostraka(first, "keyspace", "create", "six", "--db", str(DATABASE), "--shards", "6")
+        values = {f"key{i}": os.urandom(300) for i in range(KEYS)}
+        with first.client() as client:
+            client.call("SELECT", DATABASE)
+            assert set(client.pipeline([("SET", *pair) for pair in values.items()])) == {"OK"}
+        ostraka(first, "shard", "verify", "--keyspace", "six")  # the victim has applied everything
+        assert victim.stop() == 0, victim.last_line()
+        damage_largest_table(victim)
+        victim.start()
+
+        def read_own_replicas():
+            with victim.client() as client:
+                client.pipeline([("SELECT", DATABASE), ("READONLY", "ANY")])
+                return client.pipeline([("GET", key) for key in list(values)[::100]])
+
+        def is_repaired():
+            read_own_replicas()  # meets the damage
+            return b"damaged data was replaced" in victim.output(victim.log_start)
+
+        wait_until(is_repaired, 60, f"{victim.name} replaces its damaged data")
+        cluster.wait_until_whole()
+        ostraka(first, "shard", "verify", "--keyspace", "six")
+        assert read_own_replicas() == list(values.values())[::100]
+    print("ok")
+
+
+if __name__ == "__main__":
+    sys.exit(main())
