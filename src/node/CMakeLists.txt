@@ -73,6 +73,7 @@ ostraka_module(
     internal/shard_reports.cc
     internal/shard_requests.cc
     internal/shard_steps.cc
+    internal/stuck_replicas.cc
     internal/slot_view.cc
     internal/start_room.cc
     internal/stopping.cc
@@ -252,6 +253,7 @@ ostraka_module(
     spread_scripts_test.cc
     staging_world_test.h
     stale_copy_test.cc
+    stale_knowledge_test.cc
     start_room_test.cc
     status_client_test.h
     survivor_test.cc

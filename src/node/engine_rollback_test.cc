@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -11,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace ostraka::node::testing {
 namespace {
@@ -191,6 +193,34 @@ TEST_F(EngineRollbackTest, AParentsSnapshotDoesNotEraseItsChild) {
   fabric_.heal_all();
   expect_equal_replicas({kFirst, kSecond});
   EXPECT_EQ(store_of(victim).status().snapshots_installed, 2U);
+}
+
+// Damage has cost a voter its state. With an empty log it would have forgotten its vote and its
+// acknowledgements.
+TEST_F(EngineRollbackTest, AVoterWhoseStateIsMissingAtARestartLeavesTheGroupAndJoinsAgain) {
+  begin(Duration::seconds(1));
+  create_range();
+  fill(17, kKeyCount);
+  split();
+  checkpoint_all();
+  const std::size_t victim = bystander();
+  ASSERT_TRUE(copy(victim, kSecond)->state_machine().erase().has_value());
+  ASSERT_TRUE(checkpoint(victim));
+  machines_[victim]->crash();
+  start(victim, member_with(options_.store));
+  const auto is_voter = [&] {
+    const auto& voters = copy((victim + 1) % 3, kSecond)->protocol().configuration().voters;
+    const model::NodeId id(static_cast<std::uint32_t>(victim + 1));
+    return std::ranges::find(voters, id, &model::Member::id) != voters.end();
+  };
+  ASSERT_TRUE(run_until([&] {
+    EXPECT_EQ(store_of(victim).stored_pieces(), (std::vector{kFirst, kSecond}));
+    EXPECT_EQ(copy(victim, kSecond), nullptr);
+    return !is_voter() || HasFailure();
+  }));
+  ASSERT_TRUE(run_until(is_voter));
+  expect_equal_replicas({kFirst, kSecond});
+  expect_filled(victim, 17, kKeyCount);
 }
 
 // The node aborted, because the log was to be truncated beyond what the replica had applied.

@@ -55,6 +55,7 @@ struct Client {
 TEST_F(NodeTest, IncrementsAreDoneOnceAndInOrderOverLeaderCrashes) {
   start_three();
   std::vector<Client> clients;
+  clients.reserve(6);
   for (std::size_t i = 0; i < 6; ++i) {
     clients.push_back(
         {.machine = i % 3, .key = "counter" + std::to_string(i), .session = nullptr, .calls = {}});

@@ -101,8 +101,11 @@ TEST_F(PipelinedWrites, EachCommandOfARunGetsItsOwnReply) {
 
 TEST_F(PipelinedWrites, ALongPipelineTakesFewRoundTrips) {
   slow_links(Duration::milliseconds(20));
-  milliseconds_of(spread("SET", 4, " v"));  // registers the node's sessions
-  const std::int64_t short_run = milliseconds_of(spread("SET", 100, " v"));
+  // The best of three: the first run also opens sessions and wakes shards.
+  std::int64_t short_run = milliseconds_of(spread("SET", 100, " v"));
+  for (int again = 0; again < 2; ++again) {
+    short_run = std::min(short_run, milliseconds_of(spread("SET", 100, " v")));
+  }
   const std::int64_t long_run = milliseconds_of(spread("SET", 1000, " v"));
   Lines mixed;
   for (const std::string& key : spread("", 200, "")) {

@@ -53,6 +53,42 @@ class PlacingTest : public KeyspacesTest {
   }
 };
 
+// Otherwise a keyspace that asks for three replicas would be lost with one node.
+TEST_F(PlacingTest, DrainedNodesCompleteTheReplicasOfANewKeyspace) {
+  start_cluster();
+  change("n1", R"("draining":true)");
+  change("n2", R"("draining":true)");
+  create_slots(R"("shards":1)");
+  fill(18, 3);
+  for (std::size_t i = 0; i < 3; ++i) {
+    EXPECT_NE(store(i).find(kFirst), nullptr) << i;
+  }
+}
+
+TEST_F(PlacingTest, ALearnerThatStaysSilentOnALiveNodeIsAddedAgain) {
+  start_cluster();
+  create_slots(R"("shards":1)");
+  fill(18, 3);
+  join(3);
+  change("n1", R"("draining":true)");
+  const auto is_learning = [this] {
+    return !store(who_leads()).find(kFirst)->protocol().configuration().learners.empty();
+  };
+  const auto run_deaf_until = [this](const auto& is_done) {
+    return run_until(
+        [&] {
+          store(3).set_deaf(true);
+          return led(0) + led(1) + led(2) == 1 && is_done();
+        },
+        Duration::seconds(60));
+  };
+  ASSERT_TRUE(run_deaf_until(is_learning));
+  ASSERT_TRUE(run_deaf_until([&] { return !is_learning(); }));
+  store(3).set_deaf(false);
+  EXPECT_TRUE(run_until([this] { return store(0).find(kFirst) == nullptr; }));
+  expect_filled(3, 18, 3);
+}
+
 TEST_F(PlacingTest, ZonesAreKeptApartUnasked) {
   start_cluster();
   join(3, {{"zone", "c"}});

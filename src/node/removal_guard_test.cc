@@ -45,6 +45,13 @@ TEST_F(RemovalGuard, KeepsAMajorityInBothHalvesOfAJointConfiguration) {
   EXPECT_THAT(objection(), ::testing::HasSubstr("are changing"));
 }
 
+TEST_F(RemovalGuard, CountsALostLearnerAsAVoterSinceItMayHaveBeenPromoted) {
+  describe(3, {1, 2, 3});
+  ASSERT_EQ(objection(), "");
+  picture_.shards[0].replicas.push_back({.node = model::NodeId(4), .voter = false});
+  EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
+}
+
 TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
   describe(5, {1, 2, 3, 4, 5});
   picture_.shards[0].leader = {};

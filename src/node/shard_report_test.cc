@@ -1,5 +1,7 @@
 #include "node/internal/shard_report.h"
 
+#include "node/internal/node_report.h"
+
 #include <gtest/gtest.h>
 
 namespace ostraka::node {
@@ -15,6 +17,16 @@ TEST(ShardReport, WhoHasNothingIsNotCurrentHoweverShortTheLogIs) {
   EXPECT_TRUE(is_current(peer, leader));
   peer.needs_snapshot = true;
   EXPECT_FALSE(is_current(peer, leader));
+}
+
+TEST(NodeReport, KeepsTheOlderFormatUnlessItHasStatelessReplicas) {
+  NodeReport report{.memory = 7, .hot_keys = {{model::ShardId(5), "key"}}};
+  EXPECT_EQ(encode(report).front(), 3);
+  EXPECT_EQ(decode_node_report(encode(report)), report);
+  report.stateless = {model::ShardId(9), model::ShardId(300)};
+  EXPECT_TRUE(is_node_report(encode(report)));
+  EXPECT_EQ(decode_node_report(encode(report)), report);
+  EXPECT_FALSE(decode_node_report(encode(report).substr(0, 10)).has_value());
 }
 
 }  // namespace

@@ -114,7 +114,7 @@ void ClusterRouter::set_map(std::shared_ptr<const ShardMap> map) {
 
 const ShardMap& ClusterRouter::map() const { return impl_->context.map(); }
 
-void ClusterRouter::trust_map() { impl_->map_is_trusted = true; }
+void ClusterRouter::trust_map(bool is_trusted) { impl_->map_is_trusted = is_trusted; }
 
 bool ClusterRouter::knows_databases() const { return impl_->map_is_trusted; }
 

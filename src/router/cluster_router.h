@@ -50,8 +50,8 @@ class ClusterRouter final : public Router, public replica::SessionListener {
   // What the directory says now. Routers of shards that are gone end; their calls are routed anew.
   void set_map(std::shared_ptr<const ShardMap> map);
   [[nodiscard]] const ShardMap& map() const;
-  // From now on, what the map does not have does not exist.
-  void trust_map();
+  // Whether a database that the map does not have is known not to exist.
+  void trust_map(bool is_trusted);
   // For sessions from now on.
   void set_leaderless(KeyspaceServer& server);
   // The router of databases 0 to 15.

@@ -48,7 +48,7 @@ TEST(Frames, AReadOfACopySaysHowStaleItMayBe) {
   EXPECT_EQ(request.reads[0].command, "get");
   std::string beyond;
   begin_bounded_reads(beyond);
-  add_bounded_read(beyond, 7, base::Duration::seconds(25 * 3600), "get");
+  add_bounded_read(beyond, 7, base::Duration::seconds(std::int64_t{25} * 3600), "get");
   EXPECT_FALSE(decode_request(beyond, request).has_value());
 }
 

@@ -29,6 +29,7 @@ class ResendTest : public RouterTest {
     ForwardRequest request;
     EXPECT_TRUE(decode_request(frame, request).has_value());
     std::vector<std::string> commands;
+    commands.reserve(request.reads.size());
     for (const ForwardedRead& read : request.reads) {
       commands.emplace_back(read.command);
     }

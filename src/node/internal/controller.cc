@@ -65,6 +65,7 @@ void Controller::tick() {
     known_.reset();
     announced_.clear();
     present_.clear();
+    stuck_.forget();
     balancing_ = false;
     parts_.merger.forget();
     return;
@@ -123,9 +124,11 @@ void Controller::work(const ReadDirectory& now) {
   }
   parts_.merger.mark(picture);
   spare_moving(picture);
+  std::vector<placement::Step> steps = stuck_.removals(picture, parts_.executor.now());
   const placement::Plan plan = placement::plan(picture, limits);
   balancing_ = plan.balancing;
-  carry_out(now, plan.steps);
+  steps.insert(steps.end(), plan.steps.begin(), plan.steps.end());
+  carry_out(now, steps);
 }
 
 // A node has just gone, and others are elected to lead what it led. Whoever is given a leadership
@@ -360,9 +363,30 @@ void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)>
 base::Result<std::vector<std::vector<model::Holder>>> Controller::choose_founders(
     const model::Directory& directory, const model::KeyspaceRecord& keyspace,
     std::size_t shards) const {
+  std::set<model::NodeId> connected{parts_.self};
+  for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
+    if (peer.connected) {
+      connected.insert(peer.id);
+    }
+  }
+  const auto can_elect = [&connected](const std::vector<model::NodeId>& nodes) {
+    const auto is_connected = [&connected](model::NodeId node) { return connected.contains(node); };
+    return 2 * static_cast<std::size_t>(std::ranges::count_if(nodes, is_connected)) > nodes.size();
+  };
+  placement::Picture picture = picture_of(directory);
+  auto placed = placement::place(picture, keyspace, shards);
+  // A new controller counts every member as alive for a while, also those that are long dead. One
+  // that is not connected is used only if the shards need it and can elect a leader without it.
+  for (placement::NodePicture& node : picture.nodes) {
+    node.alive = node.alive && connected.contains(node.id);
+  }
+  if (auto on_connected = placement::place(picture, keyspace, shards);
+      on_connected.front().size() == placed.front().size() ||
+      !std::ranges::all_of(placed, can_elect)) {
+    placed = std::move(on_connected);
+  }
   std::vector<std::vector<model::Holder>> founders;
-  for (const std::vector<model::NodeId>& nodes :
-       placement::place(picture_of(directory), keyspace, shards)) {
+  for (const std::vector<model::NodeId>& nodes : placed) {
     std::vector<model::Holder>& holders = founders.emplace_back();
     for (const model::NodeId node : nodes) {
       holders.push_back(holder_of(node));

@@ -17,6 +17,7 @@
 #include "node/internal/shard_recovery.h"
 #include "node/internal/shard_reports.h"
 #include "node/internal/shard_steps.h"
+#include "node/internal/stuck_replicas.h"
 #include "peer/transport.h"
 #include "placement/placement.h"
 #include "port/executor.h"
@@ -108,6 +109,7 @@ class Controller {
   // and those that it had when it was heard of last.
   std::map<std::pair<model::ShardId, model::NodeId>, base::Instant> arriving_;
   std::set<std::pair<model::ShardId, model::NodeId>> present_;
+  StuckReplicas stuck_{parts_.reports, parts_.nodes};
   bool balancing_ = false;  // as the last plan left it
   bool recovering_ = false;
   bool expecting_ = false;  // the directory names shards that are to be split off

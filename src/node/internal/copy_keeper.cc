@@ -36,6 +36,7 @@ constexpr base::Duration kAwakeLimit = base::Duration::milliseconds(400);
 constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
 // As long as routers wait for a shard that is gone from their map.
 constexpr base::Duration kClosedStay = base::Duration::seconds(1);
+constexpr std::size_t kStatelessReportedMax = 256;
 // In an ordinary move the evidence for a deletion arrives sooner; the operator is not told of that.
 constexpr base::Duration kKeptReportedAfter = base::Duration::seconds(5);
 
@@ -55,8 +56,9 @@ bool has(const std::vector<model::Holder>& holders, const model::Holder& one) {
 
 // PartedCopies deletes such a one, when its writes are put aside. A copy knows it by the time that
 // it is due here: it was told the appointment of the directory that silenced it.
-bool holds_lost_writes(const replica::Replica& copy) {
-  return copy.protocol().answers_ahead() && copy.protocol().status().parted_behind.has_value();
+bool holds_lost_writes(const replica::Replica* copy) {
+  return copy != nullptr && copy->protocol().answers_ahead() &&
+         copy->protocol().status().parted_behind.has_value();
 }
 
 }  // namespace
@@ -130,7 +132,7 @@ void CopyKeeper::follow(model::Directory read) {
       waits_ = true;
     } else if (is_surplus && may_be_given_again(shard) &&
                (!std::ranges::binary_search(silenced, shard) ||
-                holds_lost_writes(*parts_.store.find(shard)))) {
+                holds_lost_writes(parts_.store.find(shard)))) {
       going_.push_back(shard);
     } else if (is_surplus) {
       release(shard, kept_before);
@@ -191,6 +193,7 @@ void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Ke
                                  "keyspace was dropped",
                                  shard.value()));
     parts_.store.delete_piece(shard);
+    stateless_.erase(shard);
     return;
   }
   going_.push_back(shard);  // stale replicas must not form a second group
@@ -216,6 +219,17 @@ std::map<model::ShardId, std::string> CopyKeeper::kept() const {
   return reasons;
 }
 
+std::vector<model::ShardId> CopyKeeper::stateless() const {
+  std::vector<model::ShardId> shards;
+  for (const model::ShardId shard : stateless_) {
+    // A parent's replay may have recreated the state.
+    if (shards.size() < kStatelessReportedMax && parts_.store.find(shard) == nullptr) {
+      shards.push_back(shard);
+    }
+  }
+  return shards;
+}
+
 // The shards of a database that is whole again turn everything away. Deleted at once, they would
 // leave what they have taken into their logs without that answer, and its outcome unknown.
 void CopyKeeper::note_closed(const model::Directory& next) {
@@ -239,8 +253,7 @@ void CopyKeeper::note_closed(const model::Directory& next) {
 // So it falls silent first: a reading that begins after that would name it.
 bool CopyKeeper::may_be_given_again(model::ShardId shard) const {
   const auto record = std::ranges::find(directory_.shards, shard, &model::ShardRecord::id);
-  return record != directory_.shards.end() && !record->merged &&
-         parts_.store.find(shard) != nullptr;
+  return record != directory_.shards.end() && !record->merged;
 }
 
 bool CopyKeeper::is_missing(const model::ShardRecord& record) const {
@@ -351,6 +364,17 @@ void CopyKeeper::begin(const model::ShardRecord& record) {
   const bool whole =
       open(record.id, founds ? founders_of(record) : nullptr,
            founds ? std::optional(record.bounds) : std::optional<model::ShardBounds>());
+  if (!whole && parts_.store.has_lost_state(record.id)) {
+    // An empty replica in its place could vote twice in a term, or elect a leader that lacks
+    // acknowledged writes.
+    if (stateless_.insert(record.id).second) {
+      parts_.log.write(LogLevel::error,
+                       fmt::format("the replica of shard {} has lost its state; it stays closed "
+                                   "until the controller has replaced it",
+                                   record.id.value()));
+    }
+    return;
+  }
   if (!whole) {
     parts_.store.delete_piece(record.id);  // begun when that is done
     return;

@@ -49,6 +49,8 @@ class CopyKeeper {
   // Replicas that have been kept for some seconds although the directory does not assign them to
   // this node, each with the reason.
   [[nodiscard]] std::map<model::ShardId, std::string> kept() const;
+  // Some of the replicas that have a log and no state. The controller replaces them.
+  [[nodiscard]] std::vector<model::ShardId> stateless() const;
   // For a while after the start the copies take part in nothing until follow() has come.
   void listen(base::Instant now);
   [[nodiscard]] bool is_deaf() const { return deaf_until_ != base::Instant::never(); }
@@ -80,7 +82,7 @@ class CopyKeeper {
   // Begins the next copies of those that the directory gives this node.
   void begin_some();
   void begin(const model::ShardRecord& record);
-  // False: the disk has half of it, from a deletion that was interrupted.
+  // False: the disk has a log without state, usually from a deletion that was interrupted.
   [[nodiscard]] bool open(model::ShardId shard,
                           const std::shared_ptr<const model::Configuration>& founders,
                           const std::optional<model::ShardBounds>& bounds);
@@ -107,6 +109,7 @@ class CopyKeeper {
   std::map<model::ShardId, base::Instant> closed_;  // of a database that has left them; stay until
   std::map<model::ShardId, Kept> kept_;
   std::set<model::KeyspaceId> listed_;  // of salvaged replicas, as seen in any directory
+  std::set<model::ShardId> stateless_;  // until they are deleted
   bool waits_ = false;
   base::Instant deaf_until_ = base::Instant::never();
 };

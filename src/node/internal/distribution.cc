@@ -254,19 +254,20 @@ void Distribution::look() {
   if (home->leads()) {
     rings_.look(router_.map().directory());
   }
-  // A node that has just entered has an empty copy at first.
-  if (router_.ready() && home->applied().value() != 0) {
-    router_.trust_map();
-  }
+  // A node that is new, was down or is cut off may not have heard of a keyspace. If it called the
+  // database unknown, the writes behind a pipelined SELECT would go to the previous database.
+  is_followed_recent_ = is_followed_recent_ && !home->leader().is_none();
+  router_.trust_map(router_.ready() && is_followed_recent_ && routed_ >= followed_);
   const bool may_begin = home->cluster_version() >= kNeeded;
   answer_early(may_begin);
   if (may_begin) {
     announce_self(router_.map().directory());
   }
   if (may_begin && version != 0) {
-    nodes_.tick();
+    nodes_.tick(copies_.stateless());
   }
   const bool is_due = version != followed_ || copies_.waits() ||
+                      (!is_followed_recent_ && !home->leader().is_none()) ||
                       (followed_ == 0 && !parts_.store.stored_pieces().empty());
   if (is_due && !reading_ && parts_.executor.now() >= read_again_at_) {
     follow();
@@ -378,6 +379,11 @@ void Distribution::follow() {
     }
     reading_ = false;
     if (read.has_value()) {
+      is_followed_recent_ = true;
+      are_leaderless_keys_replicated_ =
+          std::ranges::none_of(read->directory.keyspaces, [](const model::KeyspaceRecord& each) {
+            return each.replication.kind == model::ReplicationKind::leaderless && each.replicas < 2;
+          });
       const bool is_new = std::exchange(followed_, read->version) != read->version;
       adoption_.follow(*read);
       appointments_.on_directory(read->directory);

@@ -75,6 +75,10 @@ class Distribution {
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
   [[nodiscard]] ShardReports& reports() { return reports_; }
+  // Whether anti-entropy can bring this node's leaderless rows back. False while that is unknown.
+  [[nodiscard]] bool are_leaderless_keys_replicated() const {
+    return are_leaderless_keys_replicated_;
+  }
   [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
   [[nodiscard]] CutCounts& cut_counts() { return cut_counts_; }
   [[nodiscard]] std::uint64_t lost_writes() const { return parted_.lost_writes(); }
@@ -149,6 +153,9 @@ class Distribution {
   std::uint64_t routed_ = 0;           // version of the directory that the router has
   std::set<model::ShardId> expected_;  // by it, from splits
   std::uint64_t followed_ = 0;         // and that the copies here are of
+  // `followed_` was read under the present leader of the home shard.
+  bool is_followed_recent_ = false;
+  bool are_leaderless_keys_replicated_ = false;
   bool reading_ = false;
   bool is_stopped_ = false;
   std::map<std::string, std::string> cluster_addresses_;

@@ -19,6 +19,9 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
+// With the time for its write, a request ends before the client stops waiting. Else it could take
+// effect behind a later command that was meant to undo it.
+constexpr base::Duration kAttemptsLimit = base::Duration::seconds(5);
 constexpr base::Duration kLeadersLook = base::Duration::milliseconds(20);
 constexpr base::Duration kLeadersLimit = base::Duration::seconds(5);
 
@@ -88,28 +91,34 @@ void KeyspaceRequests::handle(const std::string& what, const std::string& body, 
     on_reply(base::fail(base::ErrorCode::unsupported, "'" + what + "' of a later version"));
     return;
   }
-  attempt(handler->second, body, std::move(on_reply), kAttempts);
+  attempt(handler->second, body, std::move(on_reply));
 }
 
 // The directory may change between reading and writing: nodes say there where they are, and the
 // controller corrects it.
-void KeyspaceRequests::attempt(Handler handler, const std::string& body, OnReply on_reply,
-                               int left) {
-  auto done = [this, alive = std::weak_ptr<bool>(alive_), handler, body, left,
+void KeyspaceRequests::attempt(Handler handler, const std::string& body, OnReply on_reply) {
+  attempt_until(parts_.executor.now() + kAttemptsLimit, handler, body, std::move(on_reply));
+}
+
+void KeyspaceRequests::attempt_until(base::Instant deadline, Handler handler,
+                                     const std::string& body, OnReply on_reply) {
+  auto done = [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
                reply = std::move(on_reply)](base::Result<std::string> answer) mutable {
     const bool stale = !answer.has_value() && answer.error().code == base::ErrorCode::stale_epoch;
-    if (stale && left > 1 && !alive.expired()) {
-      attempt(handler, body, std::move(reply), left - 1);
+    if (stale && !alive.expired() && parts_.executor.now() < deadline) {
+      attempt_until(deadline, handler, body, std::move(reply));
     } else {
       reply(std::move(answer));
     }
   };
-  parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_), handler, body,
+  parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
                          reply = std::move(done)](base::Result<ReadDirectory> now) mutable {
     if (!now.has_value()) {
       reply(std::unexpected(std::move(now).error()));
     } else if (alive.expired()) {
       reply(base::fail(base::ErrorCode::shutting_down));
+    } else if (parts_.executor.now() >= deadline) {
+      reply(base::fail(base::ErrorCode::busy, "the directory is slow or changes too often"));
     } else {
       (this->*handler)(body, *std::move(now), std::move(reply));
     }

@@ -64,9 +64,9 @@ class KeyspaceRequests {
     model::KeyspaceId on_ring = {};  // a leaderless one, which not all nodes know yet
   };
 
-  static constexpr int kAttempts = 20;
-
-  void attempt(Handler handler, const std::string& body, OnReply on_reply, int left);
+  void attempt(Handler handler, const std::string& body, OnReply on_reply);
+  void attempt_until(base::Instant deadline, Handler handler, const std::string& body,
+                     OnReply on_reply);
   void create(const std::string& body, ReadDirectory now, OnReply on_reply);
   void create_on_ring(model::KeyspaceRecord record, ReadDirectory now, OnReply on_reply);
   void write_and_await(const DirectoryChange& change, const ReadDirectory& now,

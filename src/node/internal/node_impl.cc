@@ -324,6 +324,9 @@ void Node::Impl::build_parts() {
   store_options.seed = context_.prng.next();
   store_options.guest_log = leaderless::kJournalShard;
   store_options.guest_rows = {leaderless::stored_rows()};
+  store_options.may_drop_guest_rows = [&parts] {
+    return parts.distribution != nullptr && parts.distribution->are_leaderless_keys_replicated();
+  };
   store_options.replica.sleep_after = kSleepAfter;
   store_options.shared.records = context_.options.state.cache_bytes;
   // So that its client hears why it was ended.

@@ -7,6 +7,8 @@ namespace {
 
 // Reports of shards begin with 1 or 2.
 constexpr std::uint8_t kNodeReportFormat = 3;
+// Only for a report that has stateless replicas, so that older controllers read all others.
+constexpr std::uint8_t kWithStateless = 4;
 
 constexpr std::array kNodeFigures{
     &NodeReport::processor, &NodeReport::memory, &NodeReport::disk_used, &NodeReport::disk_free,
@@ -15,15 +17,22 @@ constexpr std::array kNodeFigures{
 }  // namespace
 
 bool is_node_report(base::ByteView body) {
-  return body.starts_with(static_cast<char>(kNodeReportFormat));
+  return body.starts_with(static_cast<char>(kNodeReportFormat)) ||
+         body.starts_with(static_cast<char>(kWithStateless));
 }
 
 std::string encode(const NodeReport& report) {
   std::string out;
   base::Writer writer(out);
-  writer.u8(kNodeReportFormat);
+  writer.u8(report.stateless.empty() ? kNodeReportFormat : kWithStateless);
   for (const auto figure : kNodeFigures) {
     writer.varint(report.*figure);
+  }
+  if (!report.stateless.empty()) {
+    writer.varint(report.stateless.size());
+    for (const model::ShardId shard : report.stateless) {
+      writer.varint(shard.value());
+    }
   }
   for (const auto& [shard, key] : report.hot_keys) {
     writer.varint(shard.value());
@@ -34,12 +43,20 @@ std::string encode(const NodeReport& report) {
 
 base::Result<NodeReport> decode_node_report(base::ByteView body) {
   base::Reader in(body);
-  if (in.u8() != kNodeReportFormat) {
+  const std::uint8_t format = in.u8();
+  if (format != kNodeReportFormat && format != kWithStateless) {
     in.mark_bad();
   }
   NodeReport report;
   for (const auto figure : kNodeFigures) {
     report.*figure = in.varint();
+  }
+  const std::uint64_t stateless = format == kWithStateless ? in.varint() : 0;
+  while (in.ok() && report.stateless.size() < stateless) {
+    report.stateless.emplace_back(in.varint());
+  }
+  if (format == kWithStateless && stateless == 0) {
+    in.mark_bad();
   }
   for (model::ShardId last; in.ok() && in.remaining() > 0;) {
     const model::ShardId shard(in.varint());

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -24,6 +25,8 @@ struct NodeReport {
   std::uint64_t writes = 0;     // a second, into the shards that it leads
   // Of shards that it leads: the key, or the keys that no cut parts, with most of the load.
   std::map<model::ShardId, std::string> hot_keys = {};
+  // Shards whose replica has a log and no state. The node keeps them closed.
+  std::vector<model::ShardId> stateless = {};
   friend bool operator==(const NodeReport&, const NodeReport&) = default;
 };
 

@@ -20,7 +20,7 @@ NodeReports::Totals NodeReports::count(const ProcessUsage& usage) const {
   return totals;
 }
 
-void NodeReports::tick() {
+void NodeReports::tick(std::vector<model::ShardId> stateless) {
   if (last_.has_value() && parts_.executor.now() - last_->at < kReportInterval) {
     return;
   }
@@ -44,7 +44,8 @@ void NodeReports::tick() {
                     .sent = rate(&Totals::sent),
                     .reads = rate(&Totals::reads),
                     .writes = rate(&Totals::writes),
-                    .hot_keys = parts_.shards.hot_keys()};
+                    .hot_keys = parts_.shards.hot_keys(),
+                    .stateless = std::move(stateless)};
   const model::NodeId controller = parts_.store.find(model::kHomeShard)->leader();
   if (controller == parts_.self) {
     heard_[parts_.self] = {now.at, std::move(report)};

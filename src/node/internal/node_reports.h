@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 namespace ostraka::node {
 
@@ -33,7 +34,7 @@ class NodeReports {
   explicit NodeReports(const Parts& parts) : parts_(parts) {}
 
   // Tells when it is time. Requires cluster version 2: older members do not know the frame.
-  void tick();
+  void tick(std::vector<model::ShardId> stateless);
   void on_frame(model::NodeId from, base::ByteView body);
   // Null when the node has said nothing lately.
   [[nodiscard]] const NodeReport* of(model::NodeId node) const;

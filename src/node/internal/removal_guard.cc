@@ -57,6 +57,15 @@ std::string need_of_consensus(const Removal& removal, const placement::ShardPict
     return fmt::format("'{}' may be about to hold the only replica of shard {}",
                        removal.member.name, shard.id.value());
   }
+  // For the same reason each learner may have replaced a voter that stays.
+  const auto gone = std::ranges::count_if(shard.replicas, [&removal](const auto& replica) {
+    return !removal.staying.contains(replica.node);
+  });
+  if (gone > voters - left && 2 * gone >= voters) {
+    return fmt::format(
+        "the voters of shard {} may be changing, and it may need '{}' for a majority",
+        shard.id.value(), removal.member.name);
+  }
   return {};
 }
 

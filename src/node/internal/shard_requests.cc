@@ -238,7 +238,7 @@ void KeyspaceRequests::transfer(const std::string& body, ReadDirectory now, OnRe
                                               : std::move(status).error()));
       return;
     }
-    attempt(&KeyspaceRequests::keep_leader, body, std::move(done), kAttempts);
+    attempt(&KeyspaceRequests::keep_leader, body, std::move(done));
   });
 }
 

@@ -36,7 +36,8 @@ std::string_view refusal_of_backup(const ServerContext& server, const ClientStat
     return refusal_of_version(
         server, "ERR no backups until every node runs this release and the cluster version is 3");
   }
-  return {};
+  // Else a keyspace that this node has not heard of yet would count as dropped.
+  return server.router.knows_databases() ? std::string_view() : text::kDatabaseEarly;
 }
 
 // Of those that are not negative.
