@@ -16,6 +16,7 @@ set(scenario_names
     cut_faults
     cut_steps
     d1_ack_power
+    damaged_learner
     e10_next_version
     e2_kinds
     e2_leaderless
@@ -48,6 +49,7 @@ set(scenario_names
     merge_crashes
     merge_slow_links
     move_power_others
+    one_vote_per_term
     operator_move_merge
     operator_split_merge
     power_all
@@ -188,6 +190,7 @@ ostraka_module(
     engines.cc
     faults.cc
     internal/append_workload.cc
+    internal/backup_workload.cc
     internal/bank_workload.cc
     internal/bulk_workload.cc
     internal/cart_workload.cc
@@ -263,6 +266,7 @@ ostraka_module(
     world.h
   INTERNAL_HEADERS
     internal/append_workload.h
+    internal/backup_workload.h
     internal/bank_workload.h
     internal/bulk_workload.h
     internal/cart_workload.h
@@ -303,7 +307,7 @@ ostraka_module(
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/appointed
-       leaderless
+       leaderless versioned
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     message_control_test.cc

@@ -140,6 +140,8 @@ void Machine::wipe() {
   *rot_ = {};
 }
 
+bool Machine::is_spoiled() const { return rot_->spoiled; }
+
 void Machine::spoil() {
   rot_->spoiled = true;
   rot_->found = is_running();

@@ -45,6 +45,7 @@ class Machine {
   // Stored data is damaged from now on, until it is replaced. A running process meets it at once,
   // as by a merge; one that starts later, when it reads.
   void spoil();
+  [[nodiscard]] bool is_spoiled() const;
 
   // A command that no gateway has, by the node's router. When the process is not there, or dies,
   // the answer is an error; it comes in an event of the world.

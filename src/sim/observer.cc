@@ -110,6 +110,19 @@ class ObservedProtocol final : public protocol::Protocol {
     return is_leased;
   }
 
+  void note_dropped(const Effects& effects) {
+    if (effects.configuration == nullptr) {
+      return;
+    }
+    for (const model::NodeId node : group_.copies) {
+      if (!effects.configuration->is_joint() &&
+          std::ranges::find(effects.configuration->voters, node, &model::Member::id) ==
+              effects.configuration->voters.end()) {
+        group_.dropped.insert(node);
+      }
+    }
+  }
+
   void touch() const {
     group_.dirty = true;
     observer_.moved_ = true;
@@ -139,6 +152,7 @@ class ObservedProtocol final : public protocol::Protocol {
     invariants.observe_state(self_, status, inner_->configuration());
     if (!is_home_ && status.role == protocol::Role::leader) {
       check_new_voters(effects);
+      note_dropped(effects);
     }
     if (is_home_) {
       if (status.role == protocol::Role::leader && !observer_.leaders_.contains(status.term)) {
@@ -279,7 +293,8 @@ store::ProtocolFactory Observer::factory() {
     const bool was_deleted = group.closed.erase(parts.self) != 0;
     const bool was_never_durable =
         group.unwritten.erase(parts.self) != 0 && has_written_nothing(parts.recovered);
-    if (was_deleted || was_never_durable) {
+    const bool was_dropped = group.dropped.erase(parts.self) != 0 && has_nothing(parts.recovered);
+    if (was_deleted || was_dropped || was_never_durable) {
       group.invariants->observe_wiped(parts.self);
       group.has_data.erase(parts.self);
       group.copies.erase(parts.self);

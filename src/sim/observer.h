@@ -90,6 +90,8 @@ class Observer {
     std::unique_ptr<protocol::ClusterInvariants> invariants;
     std::map<model::NodeId, protocol::Protocol*> running = {};
     std::set<model::NodeId> closed = {};  // while their process went on: to be deleted
+    // That have been without a vote since they were opened. They may be deleted while closed.
+    std::set<model::NodeId> dropped = {};
     std::set<model::NodeId> copies = {};  // that have been opened, now or before a crash
     // Of them those that a split began and that have written nothing yet: their beginning is in the
     // log of the parent, and when that gets a snapshot after a crash they begin with nothing.

@@ -206,7 +206,8 @@ std::string Pieces::picture_of(model::ShardId shard) {
     text += "\n    " + name + (copy->leads() ? " leads" : " has a copy,") + " term " +
             std::to_string(status.term.value()) + ", applied " +
             std::to_string(copy->applied().value()) + " of " +
-            std::to_string(status.last_index.value()) + (copy->asleep() ? ", asleep" : "") +
+            std::to_string(status.last_index.value()) + ", log from " +
+            std::to_string(status.first_index.value()) + (copy->asleep() ? ", asleep" : "") +
             (copy->state_machine().freeze().has_value() ? ", frozen" : "") + ", voters";
     for (const model::Member& voter : copy->protocol().configuration().voters) {
       text += " " + std::to_string(voter.id.value());

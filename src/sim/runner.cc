@@ -188,6 +188,7 @@ class Run {
     // The leader may have written an entry of its own just now (sessions end).
     for (int look = 0; look < 20 && !world_.is_level(); ++look) {
       world_.run_for(Duration::milliseconds(50));
+      settle_pieces();
     }
     world_.check_quiet_end();
     judge();

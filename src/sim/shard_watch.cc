@@ -83,8 +83,12 @@ std::optional<std::string> ShardWatch::take(model::ShardId shard, const ShardBou
       ++other;
       continue;
     }
+    // `shard recover` continues a shard under a new number, in the next epoch.
+    const bool is_successor = known == held_.end() && covers(other->second, bounds) &&
+                              bounds.epoch == other->second.epoch.next();
+    const bool has_grown = known != held_.end() && !covers(known->second, bounds);
     // What a shard takes over it takes whole.
-    if (known == held_.end() || !covers(bounds, other->second) || covers(known->second, bounds)) {
+    if (!covers(bounds, other->second) || !(is_successor || has_grown)) {
       return "I-G1: shard " + name(shard) + " holds " + interval_text(bounds) + ", shard " +
              name(other->first) + " " + interval_text(other->second);
     }

@@ -1,6 +1,7 @@
 #include "sim/workload.h"
 
 #include "sim/internal/append_workload.h"
+#include "sim/internal/backup_workload.h"
 #include "sim/internal/bank_workload.h"
 #include "sim/internal/bulk_workload.h"
 #include "sim/internal/cart_workload.h"
@@ -199,6 +200,10 @@ std::unique_ptr<Workload> make_of_past(World& world, const std::string& name, Pa
     const std::int64_t ahead_ms_max = take_number(rest, "ahead_ms", 20'000);
     return std::make_unique<internal::MomentWorkload>(
         world, spread_options(rest, 5, take_databases(rest)), ahead_ms_max);
+  }
+  if (name == "backups") {
+    return std::make_unique<internal::BackupWorkload>(
+        world, spread_options(rest, 5, take_databases(rest)));
   }
   if (name == "chain") {
     return std::make_unique<internal::ChainWorkload>(world,

@@ -441,9 +441,10 @@ void World::on_fatal(const std::string& who, const base::Error& reason) {
     if (machine(who).owner() != life || machine(who).disk().is_dead()) {
       return;  // another life, or about to lose power
     }
-    // As in start(): a node that joins needs room, and its supervisor starts it again.
+    // A node that joins needs room and a leader, and its supervisor starts it again.
     const bool cannot_join =
-        reason.code == base::ErrorCode::disk_full && machine(who).node()->store() == nullptr;
+        machine(who).node()->store() == nullptr &&
+        (reason.code == base::ErrorCode::disk_full || reason.context.contains("given up after"));
     crash(who, CrashKind::process);
     mark("process_ended_itself");
     if (reason.code == base::ErrorCode::io_error || cannot_join) {
@@ -511,7 +512,7 @@ void World::after_step() {
 bool World::is_level() {
   std::set<model::LogIndex> applied;
   for (const std::string& name : names_) {
-    if (node::Node* node = machine(name).node(); node != nullptr) {
+    if (node::Node* node = machine(name).node(); node != nullptr && node->store() != nullptr) {
       if (const replica::Replica* replica = node->store()->find(model::ShardId{1})) {
         applied.insert(replica->applied());
       }

@@ -16,13 +16,13 @@
 
 namespace ostraka::sim::internal {
 
-class ChainWorkload final : public SpreadWorkload {
+class ChainWorkload : public SpreadWorkload {
  public:
   ChainWorkload(World& world, SpreadOptions options)
       : SpreadWorkload(world, "chain", std::move(options)) {}
   [[nodiscard]] std::string judge() override;
 
- private:
+ protected:
   struct Look {
     codec::Moment moment = 0;
     std::uint64_t links_min = 0;
@@ -30,12 +30,16 @@ class ChainWorkload final : public SpreadWorkload {
     std::vector<std::uint64_t> rounds = {};  // of the keys that were read so far
   };
 
+  // Fixes a timestamp, reads all keys as of it, and ends with check() and next().
+  virtual void fix(std::size_t at);
+  void check(const Look& look);
+  [[nodiscard]] std::uint64_t links() const { return links_; }
+
+ private:
   void act(std::size_t at) override;
   void read_all(std::size_t at) override { fix(at); }
   void add_link(std::size_t at);
-  void fix(std::size_t at);
   void read_on(std::size_t at, Look look);
-  void check(const Look& look);
 
   std::uint64_t links_ = 0;  // that were answered
   std::uint64_t looks_ = 0;

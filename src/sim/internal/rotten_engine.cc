@@ -12,7 +12,7 @@ namespace {
 constexpr const char* kDamage = "engine/image: half of the keys cannot be read";
 
 bool is_damaged(EngineRot& rot, port::Family family, base::ByteView key) {
-  if (!rot.spoiled || family != port::Family::data || base::hash64(key) % 2 != 0) {
+  if (!rot.keys.has_value() || family != port::Family::data || !rot.keys->contains(key)) {
     return false;
   }
   rot.found = true;
@@ -64,6 +64,7 @@ class RottenEngine final : public port::Engine {
   }
   base::Result<bool> get(port::Family family, base::ByteView key, std::string& value,
                          const port::EngineSnapshot* snapshot) override {
+    choose_damaged_keys();
     if (is_damaged(*rot_, family, key)) {
       return base::fail(base::ErrorCode::corruption, kDamage);
     }
@@ -71,6 +72,7 @@ class RottenEngine final : public port::Engine {
   }
   std::unique_ptr<port::EngineIterator> iterate(const port::FamilyRange& range,
                                                 const port::EngineSnapshot* snapshot) override {
+    choose_damaged_keys();
     return std::make_unique<RottenIterator>(engine_->iterate(range, snapshot), range.family, rot_);
   }
   std::unique_ptr<port::EngineSnapshot> snapshot() override { return engine_->snapshot(); }
@@ -79,7 +81,13 @@ class RottenEngine final : public port::Engine {
       const port::EngineSnapshot& snapshot, const std::vector<port::FamilyRange>& ranges,
       const std::string& folder) override {
     if (rot_->spoiled) {
-      return base::fail(base::ErrorCode::corruption, kDamage);
+      for (const port::FamilyRange& range : ranges) {
+        const auto rows = iterate(range, &snapshot);
+        for (rows->seek_first(); rows->valid();) {
+          rows->next();
+        }
+        OSTRAKA_TRY(rows->status());
+      }
     }
     return engine_->export_ranges(snapshot, ranges, folder);
   }
@@ -114,6 +122,19 @@ class RottenEngine final : public port::Engine {
   [[nodiscard]] std::uint64_t epoch() const override { return engine_->epoch(); }
 
  private:
+  void choose_damaged_keys() {
+    if (!rot_->spoiled || rot_->keys.has_value()) {
+      return;
+    }
+    rot_->keys.emplace();
+    const auto rows = engine_->iterate({.family = port::Family::data, .lower = {}, .upper = {}});
+    for (rows->seek_first(); rows->valid(); rows->next()) {
+      if (base::hash64(rows->key()) % 2 == 0) {
+        rot_->keys->emplace(rows->key());
+      }
+    }
+  }
+
   std::unique_ptr<port::Engine> engine_;
   std::shared_ptr<EngineRot> rot_;
 };

@@ -11,9 +11,11 @@ SelectWorkload::SelectWorkload(World& world, std::uint32_t database)
   }
 }
 
+// The news of a keyspace takes a moment to reach every node; see docs/redis.md.
 void SelectWorkload::start() {
+  constexpr base::Duration kFirstWrite = base::Duration::seconds(2);
   for (const auto& client : clients_) {
-    next(*client);
+    client->executor().run_at(world_.now() + kFirstWrite, [this, &client] { next(*client); });
   }
 }
 
@@ -29,15 +31,23 @@ void SelectWorkload::write(Client& client) {
   if (in_multi) {
     client.send({"MULTI"}, ignore);
   }
-  client.send({"SELECT", std::to_string(database_)}, ignore);
+  const auto refusal = std::make_shared<std::string>();
+  client.send({"SELECT", std::to_string(database_)}, [refusal](const Reply& reply) {
+    *refusal = reply.outcome == Outcome::ok ? std::string() : reply.text;
+  });
   const std::vector<std::string> set{"SET", key_of_its_own(""), "1"};
   if (in_multi) {
     client.send(set, ignore);
   }
   ++open_;
   client.send(in_multi ? std::vector<std::string>{"EXEC"} : set,
-              [this, &client](const Reply& reply) {
+              [this, &client, refusal](const Reply& reply) {
                 --open_;
+                if (reply.outcome == Outcome::ok && !refusal->empty()) {
+                  world_.fail("a write succeeded behind a SELECT that got: " + *refusal);
+                } else if (!reply.parts.empty() && reply.parts.front().outcome != Outcome::ok) {
+                  world_.fail("EXEC went on behind a SELECT that got: " + reply.parts.front().text);
+                }
                 ok_ += reply.outcome == Outcome::ok ? 1 : 0;
                 next(client);
               });

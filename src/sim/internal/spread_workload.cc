@@ -13,6 +13,9 @@ constexpr base::Duration kWrittenWithin = base::Duration::seconds(4);
 
 // No fault excuses these.
 bool is_refused_for_good(const Reply& reply) {
+  if (reply.text.contains("stored data is damaged")) {
+    return false;  // the leader has nobody to hand over to yet
+  }
   return reply.text.starts_with("ERR") || reply.text.starts_with("CROSSSLOT") ||
          reply.text.starts_with("EXECABORT") || reply.text.starts_with("WRONGTYPE");
 }
@@ -171,10 +174,12 @@ void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
     if (is_of_clocks) {
       world_.mark("clocks_differ");
     }
+    // A recovered shard begins without history.
+    const bool has_lost_history = world_.marks().contains("operator_recover_lost");
     const bool may_fail =
         (is_of_clocks ? options_.clocks_differ
                       : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
-        (lanes_[at].reads_past && is_about_time(reply)) ||
+        ((lanes_[at].reads_past || has_lost_history) && is_about_time(reply)) ||
         ((options_.uses_snapshots || options_.thinks) && !is_final_ &&
          reply.text.contains("was in the way"));
     if (reply.outcome != Outcome::ok && !may_fail && (name != "SELECT" || is_final_)) {

@@ -20,7 +20,7 @@ namespace {
 using base::Duration;
 
 // MemberOperator::stop() has ended the last drain by then.
-constexpr Duration kConvergenceMin = Duration::seconds(10);
+constexpr Duration kConvergenceMin = Duration::seconds(13);
 constexpr Duration kConvergenceMax = Duration::seconds(150);
 constexpr int kProbeAttempts = 3;
 
@@ -28,8 +28,33 @@ const model::Directory& directory_at(World& world, const std::string& name) {
   return world.machine(name).node()->router()->map().directory();
 }
 
+// Two failures that the product reports, and for which the manual names a command.
+void resolve_lost_shard(World& world, const nlohmann::json& shard) {
+  const model::ShardId id(shard["id"].get<std::uint64_t>());
+  const auto holders = shard["copies"].get<std::vector<std::string>>();
+  std::size_t removed = 0;
+  bool has_empty = false;
+  for (const std::string& name : holders) {
+    if (name.starts_with("node ")) {  // only members have names
+      ++removed;
+    } else if (node::Node* node = world.machine(name).node(); node != nullptr) {
+      has_empty = has_empty || node->store()->find(id) == nullptr;
+    }
+  }
+  if (removed != 0 && removed < holders.size() && (has_empty || 2 * removed >= holders.size())) {
+    // It was split off as one voter was removed and another lagged, or was created on nodes whose
+    // death was not noticed yet. No write may be lost.
+    send_command(world, "recover_lost", "shard/recover",
+                 fmt::format(R"({{"shards":[{}],"recover":true,"force":true}})", id.value()));
+  } else if (removed == holders.size() && shard["keyspace"].dump().contains("scratch")) {
+    // Its only replica was created on such a node.
+    send_command(world, "drop", "keyspace/drop",
+                 fmt::format(R"({{"name":{}}})", shard["keyspace"].dump()));
+  }
+}
+
 // As `ostraka shard list` shows them to the operator.
-std::string unfinished_operations(World& world) {
+std::string unfinished_operations(World& world, bool is_late) {
   const auto answer = std::make_shared<std::optional<Operator::Answer>>();
   world.operator_desk().ask(world.leader(), "shards", {},
                             [answer](const Operator::Answer& given) { *answer = given; });
@@ -40,6 +65,11 @@ std::string unfinished_operations(World& world) {
   const auto list = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
   if (!list.contains("shards")) {
     return "the shards cannot be listed: " + body;
+  }
+  for (const nlohmann::json& shard : list["shards"]) {
+    if (is_late && shard["leader"].is_null()) {
+      resolve_lost_shard(world, shard);
+    }
   }
   for (const nlohmann::json& shard : list["shards"]) {
     if (shard["leader"].is_null() || !shard["doing"].get<std::string>().empty()) {
@@ -65,6 +95,9 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
     }
   }
   for (const std::string& name : world.present()) {
+    if (world.machine(name).is_spoiled()) {
+      return name + " has not repaired its damaged data";
+    }
     for (const model::ShardId shard : world.machine(name).node()->store()->shards()) {
       const auto record = std::ranges::find(directory.shards, shard, &model::ShardRecord::id);
       if (shard != model::kHomeShard && (record == directory.shards.end() || record->merged)) {
@@ -75,10 +108,10 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
   return world.pieces().unsettled(/*at_rest=*/false);
 }
 
-std::string obstacle(World& world, MemberOperator& members) {
+std::string obstacle(World& world, MemberOperator& members, bool is_late) {
   std::string found = members.reconcile();
   if (found.empty()) {
-    found = unfinished_operations(world);
+    found = unfinished_operations(world, is_late);
   }
   if (found.empty()) {
     found = members.reconcile();  // time has passed
@@ -147,7 +180,7 @@ void await_convergence(World& world, MemberOperator& members) {
   const base::Instant limit = world.now() + kConvergenceMax;
   world.run_for(kConvergenceMin);
   while (!world.violation()) {
-    const std::string found = obstacle(world, members);
+    const std::string found = obstacle(world, members, world.now() >= limit - kConvergenceMax / 2);
     if (found.empty()) {
       return;
     }

@@ -47,13 +47,13 @@ class Draw {
     line("network link_latency_ms={}", latency_ms_);
     const int dead_after_ms = one_of({4'000, 10'000, 300'000});
     line("options dead_after_ms={} verify_every_ms={}", dead_after_ms, one_of({0, 4'000}));
-    loses_nodes_ = prng_.chance(1, 4);
+    loses_data_ = prng_.chance(1, 3);
   }
 
   // The other kinds may acknowledge a write that one node has alone: with them, the permanent loss
   // of a node may rightly lose data.
   void keyspace(int database) {
-    const std::int64_t kind = loses_nodes_ ? 0 : prng_.between(0, 6);
+    const std::int64_t kind = loses_data_ ? 0 : prng_.between(0, 6);
     const std::string start = fmt::format("keyspace k{0} {0}", database);
     if (kind >= 5) {
       const int quorum = one_of({1, 2});
@@ -73,7 +73,7 @@ class Draw {
            one_of({2, 3}));
     } else {
       const int most = nodes_ >= 5 ? 5 : 3;
-      line("{} {} replicas={}", start, partition, one_of({loses_nodes_ ? most : 1, 3, 3, most}));
+      line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
     }
     single_key_workload(database);
   }
@@ -91,12 +91,19 @@ class Draw {
     if (!databases_.empty() && prng_.chance(1, 3)) {
       line("workload selects database={}", databases_.front());
     }
+    // After an outage of more than 15 s, shards that keep history may refuse the first transaction
+    // with TRYAGAIN, because the times of their last entries are too far apart.
+    const bool backs_up = !databases_.empty() && latency_ms_ <= 40 && prng_.chance(1, 2);
+    if (backs_up) {
+      line("workload backups clients=2 keys=7 think_ms=400 clocks_differ=1 databases={}",
+           fmt::join(databases_, ","));
+    }
     databases_.push_back(0);
     // A transaction takes several round trips. Over long links conflicts let too few commit for the
     // workloads' demand of progress.
     if (latency_ms_ <= 40 && prng_.chance(2, 3)) {
-      line("workload {} clients=2 keys=8 think_ms=400 databases={}",
-           one_of<std::string_view>({"bank", "appends"}), fmt::join(databases_, ","));
+      line("workload {} clients=2 keys=8 think_ms=400 clocks_differ={:d} databases={}",
+           one_of<std::string_view>({"bank", "appends"}), backs_up, fmt::join(databases_, ","));
     }
   }
 
@@ -116,8 +123,9 @@ class Draw {
                  "unpin", "drain",  "label", "join",    "remove",  "promote",  "leader",
                  "alter", "create", "drop",  "reshard", "recover", "verify"},
                 one_of({30U, 50U, 80U}));
-    if (loses_nodes_) {
-      kinds.insert(kinds.end(), {"lose", "join"});
+    if (loses_data_) {
+      const auto loss = one_of<std::string_view>({"lose", "spoil"});
+      kinds.insert(kinds.end(), {loss, one_of<std::string_view>({"lose", "spoil"}), "join"});
     }
     if (kinds.empty()) {
       kinds = {"split", "merge"};
@@ -151,7 +159,7 @@ class Draw {
   std::string text_;
   int nodes_ = 0;  // at the start
   int latency_ms_ = 0;
-  bool loses_nodes_ = false;
+  bool loses_data_ = false;     // of whole nodes: they die for good, or their files are damaged
   std::vector<int> databases_;  // that take part in transactions
 };
 

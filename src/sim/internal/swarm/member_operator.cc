@@ -161,7 +161,7 @@ bool MemberOperator::survives_loss_of(const std::string& name) const {
   const auto keeps_majority = [&](const std::vector<model::Member>& voters) {
     const auto gone = std::ranges::count_if(voters, [&](const model::Member& voter) {
       const std::string& other = world_.machine(voter.id).name();
-      return other == name || leaving_.contains(other);
+      return other == name || leaving_.contains(other) || world_.machine(other).is_spoiled();
     });
     return voters.empty() || static_cast<std::size_t>(gone) * 2 < voters.size();
   };
@@ -172,7 +172,9 @@ bool MemberOperator::survives_loss_of(const std::string& name) const {
     }
     return std::ranges::all_of(node->store()->shards(), [&](model::ShardId shard) {
       const model::Configuration& now = node->store()->find(shard)->protocol().configuration();
-      return keeps_majority(now.voters) && keeps_majority(now.voters_outgoing);
+      // The learner of a shard with one voter may be about to take over.
+      return keeps_majority(now.voters) && keeps_majority(now.voters_outgoing) &&
+             (now.voters.size() != 1 || keeps_majority(now.learners));
     });
   });
 }
@@ -192,10 +194,21 @@ void MemberOperator::lose() {
   ask_to_remove(name);
 }
 
+void MemberOperator::spoil() {
+  const std::string name = any_staying();
+  if (removals_open_ != 0 || world_.now() < lost_at_ + kBetweenLosses || !survives_loss_of(name)) {
+    return;
+  }
+  world_.note("operator: the data of " + name + " is damaged");
+  world_.mark("operator_spoil");
+  lost_at_ = world_.now();
+  world_.machine(name).spoil();
+}
+
 void MemberOperator::stop() {
   stopped_ = true;
   // Behind every request that may still be on its way.
-  world_.scheduler().schedule(world_.now() + Duration::seconds(9), sim_ports::OwnerId{}, [this] {
+  world_.scheduler().schedule(world_.now() + Duration::seconds(12), sim_ports::OwnerId{}, [this] {
     for (const std::string& name : world_.present()) {
       world_.operator_desk().insist("node/change",
                                     fmt::format(R"({{"name":"{}","draining":false}})", name),

@@ -1,7 +1,7 @@
 // The part of the simulated operator that changes the members of the cluster.
 //
-// It relies on the admin API to refuse a removal that would cost data. Only lose() looks into the
-// replicas, because no API can refuse the loss of a machine.
+// It relies on the admin API to refuse a removal that would cost data. Only lose() and spoil()
+// look into the replicas, because no API can refuse a hardware failure.
 //
 // Threads: one. Ownership: the world outlives it.
 #pragma once
@@ -33,6 +33,8 @@ class MemberOperator {
   void remove();
   // A node dies for good, and is then removed.
   void lose();
+  // A node's stored data is damaged, if all shards have other replicas to repair it from.
+  void spoil();
   void drain();
   void transfer_leader();
   // Ends drains and gives up removals of running nodes. Lost nodes are still removed.

@@ -31,6 +31,7 @@ RandomOperator::RandomOperator(World& world)
           {"promote", [this] { members_.promote(); }},
           {"remove", [this] { members_.remove(); }},
           {"lose", [this] { members_.lose(); }},
+          {"spoil", [this] { members_.spoil(); }},
           {"drain", [this] { members_.drain(); }},
           {"leader", [this] { members_.transfer_leader(); }},
           {"label", [this] { label(); }},
@@ -49,7 +50,7 @@ base::Status RandomOperator::start(const RandomFaults& plan) {
       return base::fail(base::ErrorCode::invalid_argument,
                         "the operator has no command '" + command + "'");
     }
-    loses_nodes_ = loses_nodes_ || command == "lose";
+    loses_data_ = loses_data_ || command == "lose" || command == "spoil";
   }
   plan_ = plan;
   world_.pieces().allow_voter_changes();
@@ -158,7 +159,7 @@ void RandomOperator::alter() {
       directory_.keyspaces[prng_.below(directory_.keyspaces.size())];
   const bool by_consensus = keyspace.replication.kind == model::ReplicationKind::consensus;
   const std::int64_t replicas =
-      by_consensus ? 1 + (2 * prng_.between(loses_nodes_ ? 1 : 0, 2)) : prng_.between(2, 4);
+      by_consensus ? 1 + (2 * prng_.between(loses_data_ ? 1 : 0, 2)) : prng_.between(2, 4);
   const std::array<std::string, 4> changes{fmt::format(R"("replicas":{})", replicas),
                                            fmt::format(R"("replicas":{})", replicas),
                                            R"("spread":["zone"])", R"("prefer_leader":"zone=a")"};
@@ -171,7 +172,7 @@ void RandomOperator::create() {
   const std::array<std::string_view, 4> kinds{
       R"("partition":"range")", R"("partition":"slots","shards":2)",
       R"("partition":"range","replication":"chain")", R"("replication":"leaderless")"};
-  const std::string_view kind = kinds.at(prng_.below(loses_nodes_ ? 2 : kinds.size()));
+  const std::string_view kind = kinds.at(prng_.below(loses_data_ ? 2 : kinds.size()));
   send_command(world_, "create", "keyspace/create",
                fmt::format(R"({{"name":"scratch{0}","database":{0},{1}}})",
                            kScratchDatabase + prng_.below(2), kind));

@@ -51,7 +51,7 @@ class RandomOperator {
   std::map<std::string, std::function<void()>> commands_;
   RandomFaults plan_;
   model::Directory directory_;  // as some node had it at the last burst
-  bool loses_nodes_ = false;
+  bool loses_data_ = false;
   bool stopped_ = false;
 };
 
