@@ -101,10 +101,14 @@ void make(const Folder& folder) {
     ASSERT_TRUE(engine->write(*batch).has_value());
     flush(*engine, executor);
     if (round == 1) {
-      executor.advance(base::Duration::seconds(2));
-      executor.advance(base::Duration::seconds(2));  // at rest it merges, if it has not yet
+      // At rest it merges. RocksDB may forget that setting during a flush, and the engine sets it
+      // again after the next write.
+      batch->clear();
+      batch->put(Family::meta, "meta/a", "1");
       const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(60);
       while (tables(folder) >= kTablesOfTwoRounds && std::chrono::steady_clock::now() < end) {
+        ASSERT_TRUE(engine->write(*batch).has_value());
+        executor.advance(base::Duration::seconds(2));
         std::this_thread::yield();
       }
       ASSERT_LT(tables(folder), kTablesOfTwoRounds);

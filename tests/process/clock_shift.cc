@@ -36,13 +36,13 @@ const Shift* open_shift() {
 }  // namespace
 
 extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
-  static const Shift* const shift = open_shift();
+  static const Shift* const kShift = open_shift();
   const long result = ::syscall(SYS_clock_gettime, clock, time);
   const bool is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
   const bool is_monotonic = clock == CLOCK_MONOTONIC || clock == CLOCK_MONOTONIC_COARSE;
   if (result == 0 && (is_wall || is_monotonic)) {
     const std::int64_t now =
-        time->tv_sec * kSecond + time->tv_nsec + (is_wall ? shift->wall : shift->monotonic);
+        time->tv_sec * kSecond + time->tv_nsec + (is_wall ? kShift->wall : kShift->monotonic);
     time->tv_sec = now / kSecond;
     time->tv_nsec = now % kSecond;
   }

@@ -55,6 +55,8 @@ class Disasters:
         self.destroy(victims)
         self.checks.wait(self.shards_without_leader, "every shard has a leader")
         self.checks.wait(self.checks.reconcile_members, "the lost nodes are removed")
+        # A leader that had lost its majority may not have noticed that at the first look.
+        self.checks.wait(self.shards_without_leader, "every shard has a leader")
         self.grow_to(3 + count)
         self.checks.settle()
         self.checks.check_data(rng)
@@ -82,6 +84,9 @@ class Disasters:
         """All nodes but one are lost. After `ostraka recover` the survivor serves every keyspace
         of which it held all shards."""
         self.prepare(rng, 3)
+        # A new controller lists a node that has left a shard for a while, with its outdated data.
+        self.checks.wait(lambda: [s for s in self.checks.listed("shards") if len(s["copies"]) > 3],
+                         "no shard lists a former replica")
         shards = self.checks.listed("shards")
         names = {each["database"]: each["name"] for each in self.checks.listed("keyspaces")}
 
