@@ -43,6 +43,7 @@ TEST(ReplicaChoice, RoundRobinGivesEachTheSame) {
 TEST(ReplicaChoice, WeightsAreKeptExactlyAndEvenlyMixed) {
   ReplicaChoice choice = make(ChoicePolicy::weighted_round_robin, 5, 1, 1);
   std::vector<std::uint32_t> round;
+  round.reserve(7);
   for (int i = 0; i < 7; ++i) {
     round.push_back(choice.choose(0).value());
   }

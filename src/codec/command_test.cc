@@ -33,6 +33,7 @@ std::vector<OpCode> all_codes() {
   std::vector<OpCode> codes;
   for (unsigned code = 0; code < 256; ++code) {
     if (is_known(static_cast<std::uint8_t>(code))) {
+      // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): is_known() has checked it
       codes.push_back(static_cast<OpCode>(code));
     }
   }

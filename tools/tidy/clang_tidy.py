@@ -31,15 +31,10 @@ TIDY = "clang-tidy-19"
 RECORD = "tools/tidy/clang_tidy_record.txt"
 CONFIG = ".clang-tidy"
 BATCH_BYTES = 120_000
-# Each assertion of a test doubles its paths, so the static analyzer spends its whole default budget
-# on every test: minutes for one batch. Only --all gives tests that budget.
-TEST_BUDGET = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
-PASSED, BACKLOG = "passed", "backlog"
-RECORD_HEAD = """\
-# Written by clang_tidy.py --record: state, hash of the content, file.
-# "backlog" is content from before this record that no recorded run has checked. CI leaves it out
-# until it changes; clang_tidy.py --backlog checks it. Such entries may only go.
-"""
+# With its default budget the static analyzer needs minutes for a batch, and hours for the project.
+# Only --all gives it that budget. All other checks are unaffected.
+SHALLOW = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
+RECORD_HEAD = "# Files that passed, with a hash of their content. Written by clang_tidy.py --record.\n"
 INCLUDE = re.compile(r'^#include "(.*)"', re.MULTILINE)
 FINDING = re.compile(r"^(\S+?):\d+:\d+: (?:error|warning): .*\[(.*)\]$", re.MULTILINE)
 
@@ -61,19 +56,19 @@ def digest(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()[:16]
 
 
-def read_record(root: Path, hashes: dict[str, str]) -> dict[str, str]:
-    """The state of each file whose content is the recorded one. Other checks void every pass."""
+def read_record(root: Path, hashes: dict[str, str]) -> set[str]:
+    """The files whose present content has passed. A change of the checks voids the record."""
     path = root / RECORD
     lines = path.read_text().splitlines() if path.exists() else []
     rows = [line.split() for line in lines if not line.startswith("#")]
-    is_current = [PASSED, digest(root / CONFIG), CONFIG] in rows
-    return {name: state for state, content, name in rows
-            if hashes.get(name) == content and (is_current or state == BACKLOG)}
+    if [digest(root / CONFIG), CONFIG] not in rows:
+        return set()
+    return {name for content, name in rows if hashes.get(name) == content}
 
 
-def write_record(root: Path, hashes: dict[str, str], states: dict[str, str]) -> None:
-    rows = [f"{PASSED} {digest(root / CONFIG)} {CONFIG}\n"]
-    rows += [f"{states[name]} {hashes[name]} {name}\n" for name in sorted(states)]
+def write_record(root: Path, hashes: dict[str, str], passed: set[str]) -> None:
+    rows = [f"{digest(root / CONFIG)} {CONFIG}\n"]
+    rows += [f"{hashes[name]} {name}\n" for name in sorted(passed)]
     (root / RECORD).write_text(RECORD_HEAD + "".join(rows))
 
 
@@ -130,12 +125,6 @@ def plan(root: Path, chosen: set[str],
             for batch in batches_of(BATCH_BYTES, paths)]
 
 
-def with_test_budget(batch: Batch) -> Batch:
-    if not any(name.endswith("_test.cc") for name in batch.sources):
-        return batch
-    return dataclasses.replace(batch, flags=batch.flags + TEST_BUDGET)
-
-
 def check(root: Path, batch: Batch, closure: dict[str, set[str]], deadline: float) -> Outcome:
     left = deadline - time.monotonic()
     if left <= 0:
@@ -170,9 +159,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--root", type=Path, default=PROJECT, help="of the project")
     parser.add_argument("--build", type=Path, default=Path("build/tidy"),
                         help="has the compilation database (cmake --preset tidy)")
-    parser.add_argument("--backlog", action="store_true", help="also check the backlog")
     parser.add_argument("--all", action="store_true",
-                        help="ignore the record, and analyze tests at full depth")
+                        help="ignore the record, and run the static analyzer at full depth")
     parser.add_argument("--record", action="store_true", help="update the record as files pass")
     parser.add_argument("--seconds", type=float, default=86_400, help="stop after this time")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="processes at a time")
@@ -185,15 +173,13 @@ def main() -> int:
     files = {os.path.relpath(path, root) for top in ("src", "tests") for suffix in ("cc", "h")
              for path in (root / top).rglob(f"*.{suffix}") if "node_modules" not in path.parts}
     hashes = {name: digest(root / name) for name in files}
-    states = read_record(root, hashes)
-    wanted = set(arguments.files) or {
-        name for name in files
-        if arguments.all or name not in states or (arguments.backlog and states[name] == BACKLOG)}
+    recorded = read_record(root, hashes)
+    wanted = set(arguments.files) or (files if arguments.all else files - recorded)
     commands = read_commands(root, root / arguments.build)
     closure = included_by(root, files)
     batches = plan(root, sources_for(wanted, files & commands.keys(), closure), commands)
     if not arguments.all:
-        batches = [with_test_budget(batch) for batch in batches]
+        batches = [dataclasses.replace(batch, flags=batch.flags + SHALLOW) for batch in batches]
     deadline = time.monotonic() + arguments.seconds
     total = Outcome()
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
@@ -201,18 +187,15 @@ def main() -> int:
                 pool.map(lambda batch: check(root, batch, closure, deadline), batches), start=1):
             total.failed |= outcome.failed
             total.passed = (total.passed | outcome.passed) - total.failed
-            states = {name: state for name, state in states.items() if name not in total.failed}
-            states |= dict.fromkeys(total.passed, PASSED)
+            recorded = (recorded - total.failed) | total.passed
             if arguments.record:
-                write_record(root, hashes, states)
+                write_record(root, hashes, recorded)
             print(f"tidy: batch {number} of {len(batches)}", file=sys.stderr, flush=True)
     unreached = wanted - total.passed - total.failed
     for name in sorted(unreached)[:20]:
         print(f"not reached: {name}")
-    backlog = sum(state == BACKLOG for state in states.values())
     print(f"tidy: {len(wanted & total.passed)} passed, {len(total.failed)} failed, "
-          f"{len(unreached)} not reached, {len(states) - backlog} recorded, "
-          f"{backlog} in the backlog")
+          f"{len(unreached)} not reached, {len(recorded)} recorded")
     return 1 if total.failed or unreached else 0
 
 

@@ -61,16 +61,6 @@ class Record(unittest.TestCase):
         self.write(".clang-tidy", CONFIG.replace("core.*", "core.*,bugprone-*"))
         self.expect(0, "3 passed")
 
-    def test_the_backlog_is_checked_on_request_or_when_it_changes(self):
-        record = self.root / "tools/tidy/clang_tidy_record.txt"
-        record.write_text("".join(
-            line.replace("passed", "backlog") if "b.cc" in line else line
-            for line in record.read_text().splitlines(keepends=True)))
-        self.expect(0, "0 passed, 0 failed, 0 not reached, 2 recorded, 1 in the backlog")
-        self.expect(0, "1 passed, 0 failed, 0 not reached, 3 recorded, 0 in", "--backlog")
-        self.write("src/b.cc", "int* b() { return 0; }\n")
-        self.expect(1, "1 failed")
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -50,6 +50,7 @@ std::uint64_t KeyChooser::next() {
 }
 
 std::uint64_t KeyChooser::zipfian() {
+  OSTRAKA_ASSERT(keys_ > 0, "there is a key to choose");
   const double u = prng_.unit();
   const double uz = u * zeta_;
   std::uint64_t rank = 0;

@@ -180,8 +180,9 @@ base::Status DemoCluster::start(std::size_t index) {
     for (const char* name : {"OSTRAKA_REQUIREPASS", "NOTIFY_SOCKET"}) {
       ::unsetenv(name);
     }
-    const int errors = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600);
-    ::dup2(errors, STDERR_FILENO);
+    if (const int errors = ::open(log.c_str(), O_WRONLY | O_CREAT | O_APPEND, 0600); errors >= 0) {
+      ::dup2(errors, STDERR_FILENO);
+    }
     ::execv(arguments.front(), arguments.data());
     ::_exit(127);
   }

@@ -113,9 +113,10 @@ bool pipe_through_own_client(const std::string& address, std::string_view input,
 bool has_redis_cli() {
   const pid_t child = ::fork();
   if (child == 0) {
-    const int null = ::open("/dev/null", O_RDWR);
-    ::dup2(null, STDOUT_FILENO);
-    ::dup2(null, STDERR_FILENO);
+    if (const int null = ::open("/dev/null", O_RDWR); null >= 0) {
+      ::dup2(null, STDOUT_FILENO);
+      ::dup2(null, STDERR_FILENO);
+    }
     ::execlp("redis-cli", "redis-cli", "--version", static_cast<char*>(nullptr));
     ::_exit(127);
   }

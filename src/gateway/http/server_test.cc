@@ -205,7 +205,7 @@ TEST_F(HttpServerTest, AFloodThatIsReadIsAnswered) {
     flood += "GET /big HTTP/1.1\r\nHost: x\r\n\r\n";
   }
   client->send(flood);
-  EXPECT_TRUE(run_until([&] { return client->received.size() > 50U * 300'000U; }));
+  EXPECT_TRUE(run_until([&] { return client->received.size() > std::size_t{50} * 300'000U; }));
 }
 
 TEST_F(HttpServerTest, WhenAllConnectionsAreTakenTheIdlestGoes) {

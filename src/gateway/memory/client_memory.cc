@@ -116,7 +116,9 @@ void ClientMemory::cut(MemoryShare& share) {
 void ClientMemory::make_room() {
   while (used_ > limit_ && shares_.size() > 1) {
     MemoryShare* share = longest_idle(false);
-    cut(share == nullptr ? *longest_idle(true) : *share);
+    share = share == nullptr ? longest_idle(true) : share;
+    OSTRAKA_ASSERT(share != nullptr, "a share either waits or does not");
+    cut(*share);
   }
 }
 

@@ -32,6 +32,7 @@ struct Asked {
   }
   std::vector<std::uint64_t> phases() const {
     std::vector<std::uint64_t> phases;
+    phases.reserve(out.trace.size());
     for (const TraceRecord& record : out.trace) {
       phases.push_back(record.b);
     }
