@@ -206,5 +206,21 @@ TEST(Acceptor, TellsAWrongHistoryOfItsOwnDisk) {
   EXPECT_EQ(node.out.log_lost->acknowledged, model::LogIndex{5});
 }
 
+// It may have the longest log, and its repair needs a leader.
+TEST(Election, AVoterThatCannotApplyAConfigurationStillCampaigns) {
+  Lone node;
+  Message change = Lone::accept(2, b(1, 2), {{1, b(1, 2)}}, 1);
+  change.entries[0].kind = EntryKind::configuration;
+  change.configurations.push_back(
+      {model::LogIndex{1}, std::make_shared<const model::Configuration>(
+                               protocol::testing::make_configuration({1, 2, 3}, {4}))});
+  node.receive(change).durable();
+  node.after(2000).step(TimerFired{kElectionTimer});
+  EXPECT_TRUE(node.sent(MessageKind::pre_prepare).empty());
+  node.step(DiskSpace{.full = false, .unfit = true});
+  node.after(2000).step(TimerFired{kElectionTimer});
+  EXPECT_FALSE(node.sent(MessageKind::pre_prepare).empty());
+}
+
 }  // namespace
 }  // namespace ostraka::protocol::multi_paxos::testing

@@ -44,7 +44,8 @@ void MultiPaxos::on_election_timer() {
 
 bool MultiPaxos::may_campaign() const {
   // "Unapplied": chosen, but its effects on the members' addresses are not in force here yet.
-  const bool unapplied = chosen_.index > applied_;
+  // A damaged replica may be unable to apply it until there is a leader to repair it.
+  const bool unapplied = !disk_.unfit && chosen_.index > applied_;
   return is_voter() && !installing_ && !log_lost_ && !unapplied && now_ >= parts_.promise.until;
 }
 

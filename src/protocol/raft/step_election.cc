@@ -45,8 +45,9 @@ void Raft::on_election_timer() {
 
 bool Raft::may_campaign() const {
   // "Unapplied": committed, but its effects on the members' addresses are not in force here yet.
+  // A damaged replica may be unable to apply it until there is a leader to repair it.
   const ConfigurationAt& newest = log_.configuration();
-  const bool unapplied = newest.index > applied_ && newest.index <= commit_;
+  const bool unapplied = !disk_.unfit && newest.index > applied_ && newest.index <= commit_;
   return may_lead() && !installing_ && !log_lost_ && !unapplied && now_ >= parts_.promise.until;
 }
 

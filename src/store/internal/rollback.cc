@@ -50,9 +50,13 @@ void Rollback::drop_durable_changes() {
   });
 }
 
+// Damage may have undone a change and prevent its replay. The repair would then wait for a snapshot
+// of a replica that is to be deleted, and the deletion for the repair.
 bool Rollback::is_in_change(model::ShardId shard) const {
-  return std::ranges::any_of(changes_, [shard](const Change& change) {
-    return change.shard == shard || change.other == shard;
+  const bool is_stuck = context_.is_damaged() && context_.checkpoints().is_loaded();
+  return std::ranges::any_of(changes_, [&](const Change& change) {
+    return (change.shard == shard || change.other == shard) &&
+           !(is_stuck && context_.find(change.shard)->applied() < change.index);
   });
 }
 
