@@ -36,6 +36,7 @@ class ObservedProtocol final : public protocol::Protocol {
         self_(self),
         inner_(std::move(inner)) {
     group_.running[self_] = inner_.get();
+    group_.observed[self_] = this;
   }
   ~ObservedProtocol() override {
     const auto found = group_.running.find(self_);
@@ -147,6 +148,7 @@ class ObservedProtocol final : public protocol::Protocol {
     }
     if (effects.install_snapshot.has_value()) {
       invariants.observe_install(self_, *effects.install_snapshot);
+      is_installing_ = true;
     }
     const protocol::ProtocolStatus status = inner_->status();
     invariants.observe_state(self_, status, inner_->configuration());
@@ -198,10 +200,15 @@ class ObservedProtocol final : public protocol::Protocol {
       durable_ = std::max(durable_, durable->token);
     } else if (const auto* installed = std::get_if<protocol::SnapshotInstalled>(&event.body)) {
       invariants.observe_snapshot_durable(self_);
+      is_installing_ = false;
       group_.unwritten.erase(self_);
       applied_ = std::max(applied_, installed->meta.index);
       group_.has_data.insert(self_);
       ++observer_.snapshots_installed_;
+    } else if (const auto* received = std::get_if<protocol::Received>(&event.body)) {
+      if (group_.running.contains(received->message->from)) {
+        group_.observed.at(received->message->from)->note_delivered(*received->message);
+      }
     } else if (const auto* known = std::get_if<protocol::AppointmentKnown>(&event.body)) {
       invariants.observe_appointment(*known->appointment);
     } else if (const auto* barrier = std::get_if<protocol::ReadBarrier>(&event.body)) {
@@ -211,6 +218,20 @@ class ObservedProtocol final : public protocol::Protocol {
     } else if (const auto* compacted = std::get_if<protocol::LogCompacted>(&event.body)) {
       // A state that was replaced beneath the protocol is ahead of what that was told.
       note_applied(compacted->index);
+    }
+  }
+
+  // While a driver resets its log behind a snapshot, it sends what has become durable and tells its
+  // protocol only afterwards.
+  void note_delivered(const protocol::Message& message) {
+    const auto found = std::ranges::find_if(delayed_, [&message](const auto& each) {
+      return each.message.to == message.to && each.message.kind == message.kind &&
+             each.message.term == message.term && each.message.index == message.index;
+    });
+    if (is_installing_ && found != delayed_.end()) {
+      group_.invariants->observe_append_durable(self_, found->token);
+      durable_ = std::max(durable_, found->token);
+      release_delayed();
     }
   }
 
@@ -270,6 +291,7 @@ class ObservedProtocol final : public protocol::Protocol {
   std::deque<protocol::DelayedMessage> delayed_;
   protocol::AppendToken durable_;
   model::LogIndex applied_;
+  bool is_installing_ = false;
   std::uint64_t resent_ = 0;  // as the instance said last
 };
 

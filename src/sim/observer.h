@@ -28,6 +28,8 @@
 
 namespace ostraka::sim {
 
+class ObservedProtocol;
+
 // Hears what replicas of shards other than the home shard say to each other.
 class PieceListener {
  public:
@@ -89,6 +91,7 @@ class Observer {
   struct Group {
     std::unique_ptr<protocol::ClusterInvariants> invariants;
     std::map<model::NodeId, protocol::Protocol*> running = {};
+    std::map<model::NodeId, ObservedProtocol*> observed = {};  // valid for those that are running
     std::set<model::NodeId> closed = {};  // while their process went on: to be deleted
     // That have been without a vote since they were opened. They may be deleted while closed.
     std::set<model::NodeId> dropped = {};

@@ -22,6 +22,7 @@
 #include "protocol/multi_paxos/internal/shadow_slots.h"
 #include "protocol/multi_paxos/types.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -46,6 +47,12 @@ class Invariants final : public CommonInvariants {
     end_service(node);
     nodes_.erase(node);
     wiped_.insert(node);
+    // Its next replica cannot know them. That is harmless for a ballot without any proposal.
+    std::erase_if(ballots_, [&](const auto& ballot) {
+      return ballot.second.first == node && std::ranges::none_of(proposals_, [&](const auto& each) {
+               return each.first.second == ballot.first;
+             });
+    });
   }
   void observe_append(model::NodeId node, const Append& append,
                       std::span<const std::uint64_t> hashes) override;
