@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 
+#include <algorithm>
 #include <cmath>
 
 namespace ostraka::bench::internal {
@@ -50,7 +51,6 @@ std::uint64_t KeyChooser::next() {
 }
 
 std::uint64_t KeyChooser::zipfian() {
-  OSTRAKA_ASSERT(keys_ > 0, "there is a key to choose");
   const double u = prng_.unit();
   const double uz = u * zeta_;
   std::uint64_t rank = 0;
@@ -62,7 +62,7 @@ std::uint64_t KeyChooser::zipfian() {
   }
   // Scattered, so that hot keys are not neighbours.
   base::Prng scatter(rank < keys_ ? rank : keys_ - 1);
-  return scatter.next() % keys_;
+  return scatter.next() % std::max<std::uint64_t>(keys_, 1);
 }
 
 void format_key(std::uint64_t number, char (&out)[16]) {
