@@ -119,6 +119,31 @@ TEST_F(NodeTest, AHealthyJoiningNodeDoesNotSayThatItWasRemoved) {
   EXPECT_EQ(machines_[3]->log.count("no member"), 0U);
 }
 
+TEST_F(NodeTest, AJoiningNodeDoesNotRefuseACommandThatTheClusterVersionAllows) {
+  start_three();
+  ASSERT_TRUE(
+      run_until([this] { return replica(0)->cluster_version() == model::kClusterVersionNewest; }));
+  start(3, joining("n2:7"));
+  Post client;
+  Machine& joiner = *machines_[3];
+  const base::Instant end = scheduler_.now() + Duration::seconds(30);
+  // The node knows the leader one round trip before it has the log, so the steps are short.
+  while (!client.answer.contains(":1\r\n") && scheduler_.now() < end) {
+    if (client.stream != nullptr) {
+      client.stream->write("HSET hash field value\r\n");
+    } else if (std::exchange(joiner.ready, false)) {
+      joiner.network->connect("n4:6", end, [&](base::Result<std::unique_ptr<port::Stream>> stream) {
+        ASSERT_TRUE(stream.has_value());
+        client.stream = std::move(*stream);
+        client.stream->start(client);
+      });
+    }
+    scheduler_.run_until(scheduler_.now() + Duration::microseconds(100));
+  }
+  EXPECT_TRUE(client.answer.contains(":1\r\n"));
+  EXPECT_FALSE(client.answer.contains("-ERR"));
+}
+
 TEST_F(NodeTest, ARemovedMemberThatJoinsWithItsOldDirectoryIsToldOnceAndEnds) {
   for (const bool wiped : {true, false}) {
     machines_.clear();

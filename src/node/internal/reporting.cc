@@ -86,14 +86,21 @@ model::ClusterVersion Reporting::cluster_version() {
 }
 
 bool Reporting::is_catching_up() {
-  const replica::Replica* const home = node_.replica();
+  replica::Replica* const home = node_.replica();
   if (has_caught_up_ || home == nullptr) {
     return false;
   }
   if (end_at_start_.is_none()) {
     end_at_start_ = home->protocol().status().last_index;
   }
-  has_caught_up_ = !home->leader().is_none() && home->applied() >= end_at_start_;
+  // A joining node knows the leader while its log is still empty. It has caught up when it has
+  // applied its own admission.
+  const std::shared_ptr<const model::Configuration> applied = home->state_machine().configuration();
+  const bool is_admitted =
+      applied == nullptr
+          ? !home->applied().is_none()
+          : std::ranges::count(all_members(*applied), node_.identity.node, &model::Member::id) > 0;
+  has_caught_up_ = !home->leader().is_none() && home->applied() >= end_at_start_ && is_admitted;
   return !has_caught_up_;
 }
 
