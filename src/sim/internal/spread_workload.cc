@@ -176,7 +176,13 @@ void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
     }
     // A recovered shard begins without history.
     const bool has_lost_history = world_.marks().contains("operator_recover_lost");
+    // A queued command was refused, for example by a node that has just started.
+    const bool is_aborted_by_refusal =
+        lanes_[at].was_refused && reply.text.starts_with("EXECABORT") && !is_final_;
+    lanes_[at].was_refused =
+        name != "EXEC" && (lanes_[at].was_refused || reply.text.starts_with("TRYAGAIN"));
     const bool may_fail =
+        is_aborted_by_refusal ||
         (is_of_clocks ? options_.clocks_differ
                       : !options_.is_strict && !is_final_ && !is_refused_for_good(reply)) ||
         ((lanes_[at].reads_past || has_lost_history) && is_about_time(reply)) ||
