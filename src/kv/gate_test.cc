@@ -76,7 +76,7 @@ TEST_F(GateStates, WhatIsStagedEndsBehindItAndIsMarked) {
   const std::string name = name_at(kSpace, "");
   const Operation stage{.code = OpCode::stage, .keyspace = kGated, .key2 = name};
   const Operation write{.code = OpCode::set, .keyspace = kGated, .key = "k", .value = "v"};
-  EXPECT_THAT(shard_.run({stage, write}), StartsWith("ok"));
+  ASSERT_THAT(shard_.run({stage, write}), StartsWith("ok"));
   EXPECT_THAT(cut_.set(order(GateState::closed)), HasSubstr("2, 1, 0, 0,")) << "not drained";
   EXPECT_EQ(shard_.run({stage, {.code = OpCode::get, .keyspace = kGated, .key = "x"}}), kBarred);
   EXPECT_EQ(
@@ -91,7 +91,7 @@ TEST_F(GateStates, IsNotDrainedWhileOthersMayAskForACommit) {
   const std::string name = name_at(kGated, "k");
   std::string staged;
   codec::append_key_name(staged, model::KeyspaceId(kGated.value() + 1), "elsewhere");
-  EXPECT_THAT(cut_.run({.code = OpCode::commit, .key = "k", .key2 = name, .value = staged}),
+  ASSERT_THAT(cut_.run({.code = OpCode::commit, .key = "k", .key2 = name, .value = staged}),
               StartsWith("ok"));
   EXPECT_THAT(cut_.set(order(GateState::closed)), HasSubstr("2, 1, 0, 0,"));
   EXPECT_EQ(cut_.run({.code = OpCode::forget, .key = "k", .value = id_}), "ok");
@@ -117,7 +117,7 @@ TEST_F(GateStates, ATargetThatDoesNotKnowTheAttemptWhosePiecesItWasSentIsSpoiled
 }
 
 TEST_F(GateStates, TheTargetOpensBehindTheMomentOfTheSource) {
-  EXPECT_THAT(cut_.run({.code = OpCode::keep_past, .flags = codec::kPastPolicy, .number = 60'000}),
+  ASSERT_THAT(cut_.run({.code = OpCode::keep_past, .flags = codec::kPastPolicy, .number = 60'000}),
               HasSubstr("60000"));
   cut_.expect_set(order(GateState::filling));
   codec::GateOrder open = order(GateState::open);

@@ -34,7 +34,9 @@ BATCH_BYTES = 120_000
 # With its default budget the static analyzer needs minutes for a batch, and hours for the project.
 # Only --all gives it that budget. All other checks are unaffected.
 SHALLOW = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
-RECORD_HEAD = "# Files that passed, with a hash of their content. Written by clang_tidy.py --record.\n"
+# Beside its operator new, the static analyzer reports leaks in every use of a gmock matcher.
+REPLACES_ALLOCATOR = "allocation_test.cc"
+RECORD_HEAD = "# Files that passed, with a hash of their content. Run clang_tidy.py --record.\n"
 INCLUDE = re.compile(r'^#include "(.*)"', re.MULTILINE)
 FINDING = re.compile(r"^(\S+?):\d+:\d+: (?:error|warning): .*\[(.*)\]$", re.MULTILINE)
 
@@ -117,11 +119,12 @@ def sources_for(wanted: set[str], sources: set[str], closure: dict[str, set[str]
 
 def plan(root: Path, chosen: set[str],
          commands: dict[str, tuple[str, str, tuple[str, ...]]]) -> list[Batch]:
-    groups: dict[tuple[str, str, tuple[str, ...]], list[Path]] = {}
+    groups: dict[tuple[bool, str, str, tuple[str, ...]], list[Path]] = {}
     for name in sorted(chosen):
-        groups.setdefault(commands[name], []).append(root / name)
+        is_apart = os.path.basename(name) == REPLACES_ALLOCATOR
+        groups.setdefault((is_apart, *commands[name]), []).append(root / name)
     return [Batch(directory, flags, tuple(os.path.relpath(each.path, root) for each in batch))
-            for (_, directory, flags), paths in groups.items()
+            for (_, _, directory, flags), paths in groups.items()
             for batch in batches_of(BATCH_BYTES, paths)]
 
 
