@@ -82,7 +82,7 @@ class LogStore {
   // Registers who is told. Before the first append.
   virtual void attach(model::ShardId shard, DurableListener& listener) = 0;
   // Nobody is told any more, so the listener may be destroyed.
-  virtual void detach(model::ShardId shard) = 0;
+  virtual void remove_listener(model::ShardId shard) = 0;
   // Queues one atomic write. `cookie` rises per shard. Whatever is queued while a sync runs leaves
   // as one write and one sync.
   virtual void append(model::ShardId shard, std::uint64_t cookie, LogWrite write) = 0;

@@ -17,7 +17,7 @@ class NoLog final : public port::LogStore {
   }
   std::vector<model::ShardId> shards() const override { return {}; }
   void attach(model::ShardId, port::DurableListener& listener) override { listener_ = &listener; }
-  void detach(model::ShardId) override {}
+  void remove_listener(model::ShardId) override {}
   void append(model::ShardId, std::uint64_t cookie, port::LogWrite) override { cookie_ = cookie; }
   void read(model::ShardId, model::LogIndex, model::LogIndex, std::size_t, OnRead) override {}
   void compact(model::ShardId, model::LogIndex, model::Term) override {}

@@ -73,7 +73,7 @@ class TestLog final : public port::LogStore {
   void attach(model::ShardId shard, port::DurableListener& listener) override {
     listeners_[shard] = &listener;
   }
-  void detach(model::ShardId shard) override { listeners_.erase(shard); }
+  void remove_listener(model::ShardId shard) override { listeners_.erase(shard); }
   void append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write) override {
     OSTRAKA_ASSERT(cookie > cookies_[shard], "cookies rise");
     cookies_[shard] = cookie;

@@ -90,7 +90,7 @@ void Wal::attach(model::ShardId shard, port::DurableListener& listener) {
   stream_of(shard).attach(shard, listener);
 }
 
-void Wal::detach(model::ShardId shard) { stream_of(shard).detach(shard); }
+void Wal::remove_listener(model::ShardId shard) { stream_of(shard).remove_listener(shard); }
 
 void Wal::append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write) {
   stream_of(shard).append(shard, cookie, std::move(write));

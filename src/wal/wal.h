@@ -84,7 +84,7 @@ class Wal final : public port::LogStore {
   [[nodiscard]] base::Result<port::RecoveredLog> take_recovered(model::ShardId shard) override;
   [[nodiscard]] std::vector<model::ShardId> shards() const override;
   void attach(model::ShardId shard, port::DurableListener& listener) override;
-  void detach(model::ShardId shard) override;
+  void remove_listener(model::ShardId shard) override;
   void append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write) override;
   void read(model::ShardId shard, model::LogIndex first, model::LogIndex end, std::size_t max_bytes,
             OnRead on_read) override;

@@ -82,11 +82,11 @@ TEST_F(WalTest, ANewOwnerMayUseTheCookiesOfTheOneBefore) {
   EXPECT_EQ(first.told.size(), 1U);
 }
 
-TEST_F(WalTest, ADetachedOwnerIsToldNothing) {
+TEST_F(WalTest, ARemovedListenerIsToldNothing) {
   Owner owner;
   world_.wal().attach(kA, owner);
   world_.wal().reset(kA, 9, {}, {}, {});
-  world_.wal().detach(kA);
+  world_.wal().remove_listener(kA);
   world_.run();
   EXPECT_TRUE(owner.told.empty());
 }

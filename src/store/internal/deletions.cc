@@ -119,7 +119,7 @@ void Deletions::end(model::ShardId shard) {
     // A mark that stays behind does no harm: identifiers are never used again.
     static_cast<void>(engine.write(*batch));
   }
-  context_.environment().log.detach(shard);
+  context_.environment().log.remove_listener(shard);
   // Not from within its own call.
   context_.environment().executor.post([this, shard, alive = alive_] {
     if (*alive) {

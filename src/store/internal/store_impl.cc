@@ -362,7 +362,7 @@ std::unique_ptr<replica::Replica> Store::Impl::close(model::ShardId shard) {
   receiver_.forget(shard);
   quarantine_.on_closed(shard);
   closed->stop();
-  environment_.log.detach(shard);  // it would tell the destroyed replica of a full disk
+  environment_.log.remove_listener(shard);  // it would tell the destroyed replica of a full disk
   if (listener_ != nullptr) {
     listener_->on_closed(*closed);
   }

@@ -51,7 +51,7 @@ class LogStream {
   [[nodiscard]] base::Result<port::RecoveredLog> take_recovered(model::ShardId shard);
   [[nodiscard]] std::vector<model::ShardId> shards() const;
   void attach(model::ShardId shard, port::DurableListener& listener);
-  void detach(model::ShardId shard) { state_of(shard).listener = nullptr; }
+  void remove_listener(model::ShardId shard) { state_of(shard).listener = nullptr; }
   void append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write);
   void read(model::ShardId shard, model::LogIndex first, model::LogIndex end, std::size_t max_bytes,
             port::LogStore::OnRead on_read);

@@ -67,7 +67,7 @@ class StoredLog final : public port::LogStore {
     return std::exchange(found_, {});
   }
   void attach(model::ShardId, port::DurableListener& listener) override { listener_ = &listener; }
-  void detach(model::ShardId) override { listener_ = nullptr; }
+  void remove_listener(model::ShardId) override { listener_ = nullptr; }
   void append(model::ShardId shard, std::uint64_t cookie, port::LogWrite write) override;
   [[nodiscard]] port::LogStoreStats stats() const override { return {}; }
 
