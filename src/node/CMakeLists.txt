@@ -175,6 +175,7 @@ ostraka_module(
     internal/slot_view.h
     internal/start_room.h
     internal/stopping.h
+    internal/stuck_replicas.h
     internal/survivor_directory.h
     internal/turn_end.h
     internal/version_raise.h

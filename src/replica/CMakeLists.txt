@@ -15,7 +15,7 @@ ostraka_module(
                    internal/read_index_frame.h internal/appointed_commands.h
                    internal/reads.h internal/ring_queue.h internal/script_round.h internal/script_view.h internal/stale_reads.h
   DEPS base model port codec protocol/core protocol/clock kv
-  TESTS allocation_test.cc clock_fence_test.cc clock_test.cc driver_test.cc expected_command_test.cc expiry_test.cc fitness_test.cc kept_flush_test.cc node_clocks_test.cc node_promises_test.cc outbox_test.cc parts_test.cc script_test.cc
+  TESTS allocation_test.cc clock_fence_test.cc clock_test.cc driver_reads_test.cc driver_test.cc expected_command_test.cc expiry_test.cc fitness_test.cc kept_flush_test.cc node_clocks_test.cc node_promises_test.cc outbox_test.cc parts_test.cc script_test.cc
         shared_bounds_test.cc driver_world_test.h memory_log_test.h
         script_runner_test.h scripted_protocol_test.h
   TEST_DEPS engine_memory sim_ports

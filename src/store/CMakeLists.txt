@@ -9,7 +9,7 @@ ostraka_module(
           internal/snapshot_frame.cc internal/snapshot_receiver.cc internal/snapshot_sender.cc
           internal/store_impl.cc internal/successions.cc internal/wake_queue.cc salvage.cc store.cc
           piece_salvage.cc
-  HEADERS integrity_status.h piece_salvage.h salvage.h shared_bytes.h store.h
+  HEADERS integrity_status.h options.h piece_salvage.h salvage.h shared_bytes.h store.h
   INTERNAL_HEADERS internal/acquaintances.h internal/budgets.h internal/checkpointer.h
                    internal/context.h internal/engine_replacement.h internal/quarantine.h internal/salvage_entries.h
                    internal/deletions.h internal/log_rest.h internal/peer_link.h internal/recovery.h internal/repair.h
