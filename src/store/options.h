@@ -72,9 +72,9 @@ struct Options {
   std::uint32_t snapshot_window = 8;         // chunks sent and not acknowledged
   std::uint32_t snapshots_outgoing_max = 2;  // at a time, all shards
   std::uint32_t snapshots_incoming_max = 2;
-  // Of all that is exported, and again of all that is sent, for new copies of pieces, which no
-  // quorum waits for; 0 = no bound. Higher: a lost node is made good sooner, and clients share more
-  // of disk and network with it.
+  // Limits the export, and separately the transfer, of snapshots for new shard replicas that no
+  // quorum waits for; 0 = no limit. Higher: a lost node's replicas are rebuilt sooner, and clients
+  // get less disk and network bandwidth.
   std::uint64_t copy_bytes_per_second = 32U << 20;
   // Without an answer of the receiver, and once more for each 128 MiB. Shorter than a pause of a
   // slow disk: the snapshot begins anew each time.

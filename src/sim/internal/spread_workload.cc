@@ -178,9 +178,9 @@ void SpreadWorkload::send(std::size_t at, const std::vector<std::string>& words,
     const bool has_lost_history = world_.marks().contains("operator_recover_lost");
     // A queued command was refused, for example by a node that has just started.
     const bool is_aborted_by_refusal =
-        lanes_[at].was_refused && reply.text.starts_with("EXECABORT") && !is_final_;
-    lanes_[at].was_refused =
-        name != "EXEC" && (lanes_[at].was_refused || reply.text.starts_with("TRYAGAIN"));
+        lanes_[at].got_tryagain && reply.text.starts_with("EXECABORT") && !is_final_;
+    lanes_[at].got_tryagain =
+        name != "EXEC" && (lanes_[at].got_tryagain || reply.text.starts_with("TRYAGAIN"));
     const bool may_fail =
         is_aborted_by_refusal ||
         (is_of_clocks ? options_.clocks_differ

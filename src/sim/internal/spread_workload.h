@@ -105,8 +105,8 @@ class SpreadWorkload : public ClientWorkload {
     std::unique_ptr<Client> client;
     std::optional<std::uint64_t> connection;  // whose node knows all databases
     std::uint32_t selected = 0;
-    bool was_refused = false;  // with TRYAGAIN, since the last EXEC
-    bool reads_past = false;   // its workload judges what is said of the time
+    bool got_tryagain = false;  // since the last EXEC
+    bool reads_past = false;    // its workload judges what is said of the time
   };
 
   void when_ready(std::size_t at, port::Closure then);
