@@ -223,6 +223,49 @@ TEST_F(EngineRollbackTest, AVoterWhoseStateIsMissingAtARestartLeavesTheGroupAndJ
   expect_filled(victim, 17, kKeyCount);
 }
 
+// The restart applies the split before the replica opens. The replica replayed nothing until a
+// newer entry was committed, and a replica that had left its group could never be deleted.
+TEST_F(EngineRollbackTest, AnIdleShardReplaysTheSplitThatItsRestartApplied) {
+  begin(Duration::seconds(9));
+  create_range();
+  checkpoint_all();
+  fill(17, kKeyCount);
+  await_housekeeping();
+  split();
+  wait(Duration::milliseconds(200));  // the child's log becomes durable
+  const std::size_t victim = bystander();
+  const model::LogIndex split_at = copy(victim, kFirst)->applied();
+  isolate(victim);
+  machines_[victim]->crash();
+  start(victim, member_with(options_.store));
+  ASSERT_TRUE(run_until([&] { return copy(victim, kSecond) != nullptr; }));
+  ASSERT_EQ(copy(victim, kFirst)->applied(), split_at);
+  roll_back(victim);
+  wait(options_.store.housekeeping_interval * 2);
+  EXPECT_EQ(copy(victim, kFirst)->applied(), split_at);
+  store_of(victim).delete_piece(kFirst);
+  EXPECT_TRUE(run_until([&] { return copy(victim, kFirst) == nullptr; }));
+}
+
+// A diverged replica applies nothing, so its deletion waited for a replay that never came.
+TEST_F(EngineRollbackTest, ADivergedParentIsDeletedWithoutReplayingItsLostSplit) {
+  begin(Duration::seconds(9));
+  create_range();
+  checkpoint_all();
+  fill(17, kKeyCount);
+  await_housekeeping();
+  split();
+  const std::size_t victim = bystander();
+  const model::LogIndex split_at = copy(victim, kFirst)->applied();
+  isolate(victim);
+  ASSERT_TRUE(store_of(victim).quarantine(kFirst, split_at, "it differs").has_value());
+  wait(Duration::milliseconds(200));
+  roll_back(victim);
+  ASSERT_TRUE(run_until([&] { return copy(victim, kFirst)->applied() < split_at; }));
+  store_of(victim).delete_piece(kFirst);
+  EXPECT_TRUE(run_until([&] { return copy(victim, kFirst) == nullptr; }));
+}
+
 // The node aborted, because the log was to be truncated beyond what the replica had applied.
 TEST_F(EngineRollbackTest, TheLogOfAChildWithoutStateIsNotCompacted) {
   begin(Duration::seconds(9));

@@ -77,6 +77,11 @@ void Replica::Impl::start() {
   OSTRAKA_ASSERT(!flags_.started, "started once");
   flags_.started = true;
   parts_.log.attach(parts_.shard, *this);
+  // The engine may lose what was applied before this start, and the protocol does not report those
+  // entries again. A new shard's first entries are replayed only once its log holds them.
+  if (!parts_.first_write.has_value()) {
+    apply_loop_.advance(durability_.apply_upto);
+  }
   housekeeping_.disk_full_timer = parts_.executor.make_timer([this] { hand_over_full(); });
   health_.timer = parts_.executor.make_timer([this] { look_at_log(); });
   housekeeping_.last_now = parts_.executor.now();

@@ -50,11 +50,12 @@ void Rollback::drop_durable_changes() {
   });
 }
 
-// Damage may have undone a change and prevent its replay. The repair would then wait for a snapshot
-// of a replica that is to be deleted, and the deletion for the repair.
+// A damaged or diverged replica cannot replay a change that was undone. Its repair would wait for a
+// snapshot that a replica outside its group never gets, and the deletion would wait for the repair.
 bool Rollback::is_in_change(model::ShardId shard) const {
-  const bool is_stuck = context_.is_damaged() && context_.checkpoints().is_loaded();
   return std::ranges::any_of(changes_, [&](const Change& change) {
+    const bool is_stuck = context_.checkpoints().is_loaded() &&
+                          (context_.is_damaged() || context_.is_diverged(change.shard));
     return (change.shard == shard || change.other == shard) &&
            !(is_stuck && context_.find(change.shard)->applied() < change.index);
   });
