@@ -7,6 +7,7 @@ import sys
 from corruption_test import flip
 from harness import Cluster, wait_until
 from shards_test import ostraka
+from verify_test import verify_all
 
 DATABASE = 17
 KEYS = 3000
@@ -29,7 +30,7 @@ def main():
         with first.client() as client:
             client.call("SELECT", DATABASE)
             assert set(client.pipeline([("SET", *pair) for pair in values.items()])) == {"OK"}
-        ostraka(first, "shard", "verify", "--keyspace", "six")  # the victim has applied everything
+        verify_all(first)  # the victim has applied everything
         assert victim.stop() == 0, victim.last_line()
         damage_largest_table(victim)
         victim.start()
@@ -45,7 +46,7 @@ def main():
 
         wait_until(is_repaired, 60, f"{victim.name} replaces its damaged data")
         cluster.wait_until_whole()
-        ostraka(first, "shard", "verify", "--keyspace", "six")
+        verify_all(first)
         assert read_own_replicas() == list(values.values())[::100]
     print("ok")
 

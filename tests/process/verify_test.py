@@ -100,8 +100,27 @@ def reported_mismatch():
         server.shutdown()
 
 
+class CatchingUpNode(DivergedNode):
+    """A snapshot takes one replica past the first check."""
+    checks = 0
+
+    def do_POST(self):
+        self.rfile.read(int(self.headers["Content-Length"]))
+        CatchingUpNode.checks += 1
+        self.answer({"shard": 1, "result": "consistent" if self.checks > 1 else "incomplete"})
+
+
+def skipped_check():
+    with http.server.HTTPServer(("127.0.0.1", 0), CatchingUpNode) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        assert "1 consistent, 0 with a mismatch, 0 incomplete" in ostraka(server.server_port,
+                                                                          "shard", "verify")
+        server.shutdown()
+
+
 def main():
     reported_mismatch()
+    skipped_check()
     real_cluster()
     return 0
 

@@ -157,6 +157,10 @@ int ShardVerify::run() {
         continue;
       }
       Answer answer = check(shard);
+      // A snapshot may have taken a replica past the check entry. It applies the next one.
+      if (answer.code == kExitOk && cell(answer.json, "result") == "incomplete") {
+        answer = check(shard);
+      }
       if (ends_the_run(answer)) {
         complain(answer.complaint);
         return reports_.empty() ? answer.code : conclude(/*covered=*/false);
