@@ -22,7 +22,7 @@ _ostraka() {
     'member list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'member add') words='--address --cacert --cert --endpoint --help --json --key --name --password --password-file --peer --tls --user' ;;
     'member promote') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
-    'member remove') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
+    'member remove') words='--cacert --cert --endpoint --force --help --json --key --name --password --password-file --tls --user' ;;
     'node') words='--help drain label list remove undrain' ;;
     'node list') words='--cacert --cert --endpoint --help --json --key --load --password --password-file --tls --user' ;;
     'node drain') words='--cacert --cert --endpoint --help --json --key --name --no-wait --password --password-file --tls --user' ;;

@@ -7,9 +7,12 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdio>
+#include <iostream>
 #include <limits>
 #include <string>
 #include <vector>
@@ -143,6 +146,8 @@ class MemberCommand final : public Command {
     for (CLI::App* each : {add_, promote_, remove_}) {
       each->add_option("name,--name", name_, "Name of the node")->required();
     }
+    remove_->add_flag("--force", force_,
+                      "Do not ask at a terminal if the node may hold the only copy of some writes");
     add_->add_option("--peer,--address", address_, "HOST:PORT where its peers reach it")
         ->required();
     app->footer(
@@ -162,11 +167,9 @@ class MemberCommand final : public Command {
     } else {
       call.path = promote_->parsed() ? "/admin/member/promote" : "/admin/member/remove";
     }
-    if (remove_->parsed()) {
-      const Json nodes = ask_quietly(endpoint_, {.path = "/admin/nodes"}).json;
-      if (const std::string risk = risk_of_removal(nodes, name_); !risk.empty()) {
-        complain("warning: " + risk);
-      }
+    if (remove_->parsed() && !is_removal_confirmed()) {
+      complain("nothing was done");
+      return kExitFailed;
     }
     Json answer;
     if (const int code = ask(endpoint_, std::move(call), answer); code != kExitOk) {
@@ -181,9 +184,26 @@ class MemberCommand final : public Command {
   }
 
  private:
+  // Only a person at a terminal is asked: scripts for earlier releases remove dead nodes this way.
+  [[nodiscard]] bool is_removal_confirmed() const {
+    const Json nodes = ask_quietly(endpoint_, {.path = "/admin/nodes"}).json;
+    const std::string risk = risk_of_removal(nodes, name_);
+    if (risk.empty()) {
+      return true;
+    }
+    complain("warning: " + risk);
+    if (force_ || ::isatty(STDIN_FILENO) == 0 || ::isatty(STDERR_FILENO) == 0) {
+      return true;
+    }
+    fmt::print(stderr, "Those writes will be lost. Type 'yes' to remove it: ");
+    std::string typed;
+    return std::getline(std::cin, typed) && typed == "yes";
+  }
+
   AdminEndpoint endpoint_;
   std::string name_;
   std::string address_;
+  bool force_ = false;
   CLI::App* list_ = nullptr;
   CLI::App* add_ = nullptr;
   CLI::App* promote_ = nullptr;

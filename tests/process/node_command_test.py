@@ -2,10 +2,13 @@
 writes to a leaderless keyspace. The removed node then refuses its clients."""
 
 import json
+import os
+import pty
+import subprocess
 import sys
 
 from backups import wait_for_backups
-from harness import Cluster, wait_until
+from harness import Cluster, binary, wait_until
 from shards_test import ostraka
 
 
@@ -25,6 +28,24 @@ def check_labels(node):
         assert r"note=\x1b[2J\n\xc2\x9bé" in shown, shown
 
 
+def decline_member_removal(leader, name):
+    """Answers 'no' at a terminal. Returns the exit code and what the terminal showed."""
+    master, terminal = pty.openpty()
+    try:
+        os.write(master, b"no\n")
+        done = subprocess.run(
+            [binary(), "member", "remove", name, "--endpoint", f"127.0.0.1:{leader.http}"],
+            stdin=terminal, stdout=terminal, stderr=terminal, timeout=60, check=False)
+        os.write(terminal, b"END")  # the terminal delivers its output later, but in order
+        shown = b""
+        while not shown.endswith(b"END"):
+            shown += os.read(master, 4096)
+        return done.returncode, shown.decode()
+    finally:
+        os.close(master)
+        os.close(terminal)
+
+
 def check_removal(cluster):
     leader = cluster.wait_for_leader()
     silent = next(node for node in cluster.nodes if node is not leader)
@@ -35,6 +56,8 @@ def check_removal(cluster):
                "may_hold_only_copy" in row_of(leader, silent.name), 30, "it is found silent")
     refusal = ostraka(leader, "node", "remove", silent.name, code=1)
     assert "only copy" in refusal and "(carts)" in refusal and "--force" in refusal, refusal
+    code, shown = decline_member_removal(leader, silent.name)
+    assert code == 1 and "only copy" in shown and "Type 'yes'" in shown, (code, shown)
     assert row_of(leader, silent.name)["draining"] is False
     assert "is removed" in ostraka(leader, "node", "remove", silent.name, "--force")
     silent.resume()
