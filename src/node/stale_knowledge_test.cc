@@ -48,6 +48,7 @@ TEST_F(StaleKnowledge, ANodeThatIsCutOffDoesNotDenyThatADatabaseExists) {
   ASSERT_THAT(post(0, "keyspace/create", R"({"name":"late","database":40,"replicas":1})"),
               HasSubstr(" 200 "));
   EXPECT_THAT(pipeline(client, {"SELECT 40", "SET k v"}), Each(StartsWith("-TRYAGAIN")));
+  EXPECT_THAT(say(client, "SELECT 40"), HasSubstr("lost contact with the quorum"));
   fabric_.heal_all();
   ASSERT_TRUE(run_until([&] {
     const std::string reply = say(client, "SELECT 40");

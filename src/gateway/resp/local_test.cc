@@ -31,7 +31,7 @@ TEST_F(Local, PingEchoSelect) {
   EXPECT_EQ(client->command("SELECT 15"), "+OK\r\n");
   EXPECT_EQ(client->command("SELECT 16"),
             "-TRYAGAIN this node has just started and does not know yet which keyspaces there "
-            "are\r\n");
+            "are, or it has lost contact with the quorum\r\n");
   EXPECT_EQ(client->command("SELECT x"), "-ERR value is not an integer or out of range\r\n");
 }
 

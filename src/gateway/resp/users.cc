@@ -141,8 +141,7 @@ std::string add_key_pattern(User& user, base::ByteView pattern, bool reads, bool
 std::string add_restricted_key_pattern(User& user, base::ByteView rule) {
   const std::size_t tilde = rule.find('~');
   const std::string access = lower(rule.substr(1, tilde - 1));
-  if (tilde == rule.npos || tilde + 1 == rule.size() || access.empty() ||
-      access.find_first_not_of("rw") != access.npos) {
+  if (tilde == rule.npos || access.empty() || access.find_first_not_of("rw") != access.npos) {
     return std::string(kSyntax);
   }
   return add_key_pattern(user, rule.substr(tilde + 1), access.contains('r'), access.contains('w'));

@@ -52,9 +52,10 @@ TEST(UsersFile, AWrongLineIsNamedAndChangesNothing) {
   EXPECT_NE(error_of("user a ~* ~b").find("Try 'resetkeys'"), std::string::npos);
   EXPECT_NE(error_of("user a db=1").find("not supported"), std::string::npos);
   EXPECT_NE(error_of("user a -select|1").find("can only be allowed"), std::string::npos);
-  for (const char* rule : {"%~a", "%X~a", "%R", "%R~", "-flushall,", "-config|get|x"}) {
+  for (const char* rule : {"%~a", "%X~a", "%R", "-flushall,", "-config|get|x"}) {
     EXPECT_NE(error_of(std::string("user a ") + rule), "") << rule;
   }
+  EXPECT_EQ(error_of("user a %R~"), "");  // matches only the empty key
   EXPECT_NE(error_of("user a (+get ~b)").find("not supported"), std::string::npos);
   EXPECT_NE(error_of("user\u00a0a on").find("no-break space"), std::string::npos);
   // A password is not repeated: the text goes to the log.

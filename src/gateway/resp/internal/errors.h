@@ -52,10 +52,11 @@ inline constexpr std::string_view kNoCopy =
 inline constexpr std::string_view kNoCluster = "ERR This instance has cluster support disabled";
 inline constexpr std::string_view kDatabase = "ERR DB index is out of range";
 inline constexpr std::string_view kDatabaseEarly =
-    "TRYAGAIN this node has just started and does not know yet which keyspaces there are";
+    "TRYAGAIN this node has just started and does not know yet which keyspaces there are, or it "
+    "has lost contact with the quorum";
 inline constexpr std::string_view kNoDatabase =
-    "TRYAGAIN no database is selected, because the last SELECT failed while this node was "
-    "starting: send SELECT again";
+    "TRYAGAIN no database is selected, because the last SELECT failed with TRYAGAIN: send "
+    "SELECT again";
 }  // namespace text
 
 // What the effect of a failed call may have been depends on what it was.
