@@ -1,5 +1,6 @@
 #include "kv/internal/gates.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "kv/internal/shard_state.h"
 #include "kv/internal/stored.h"
@@ -73,6 +74,12 @@ const Gate* Gates::find(model::KeyspaceId keyspace) const {
 }
 
 void Gates::set(model::KeyspaceId keyspace, const Gate& gate) {
+  if (const Gate* const before = find(keyspace)) {
+    OSTRAKA_ASSERT(gate.epoch >= before->epoch, "a gate never returns to an older epoch");
+    OSTRAKA_ASSERT(!gate.lets_in() || (before->state != codec::GateState::closed &&
+                                       before->state != codec::GateState::vacated),
+                   "a closed source serves again only after it was refilled");
+  }
   gates_[keyspace] = gate;
   put_gate(*state_.batch, state_.shard, keyspace, gate);
   changed_at_ = state_.applied.index.next();

@@ -1,5 +1,6 @@
 #include "node/internal/copy_keeper.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "node/internal/shard_recovery.h"
 #include "router/router.h"
@@ -171,6 +172,7 @@ bool CopyKeeper::is_salvaged(model::ShardId shard) const {
 
 void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Kept>& kept_before) {
   replica::Replica* copy = parts_.store.find(shard);
+  OSTRAKA_ASSERT(shard != model::kHomeShard, "every member keeps the home shard");
   SurplusReplica surplus{.shard = shard, .is_open = copy != nullptr};
   if (copy != nullptr) {
     const kv::StateMachine& state = copy->state_machine();

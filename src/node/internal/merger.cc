@@ -1,5 +1,6 @@
 #include "node/internal/merger.h"
 
+#include "base/assert.h"
 #include "node/internal/admin.h"
 #include "node/internal/json_text.h"
 #include "placement/placement.h"
@@ -127,6 +128,8 @@ bool Merger::is_merging(model::ShardId shard) const {
 }
 
 void Merger::merge(model::ShardId left, model::ShardId right) {
+  OSTRAKA_ASSERT(left != right && left != model::kHomeShard && right != model::kHomeShard,
+                 "two different shards of a keyspace are merged");
   const auto heard = parts_.reports.heard().find(left);
   const auto backoff = backoffs_.find(right);
   if (heard == parts_.reports.heard().end() || merging_.contains(right) ||

@@ -1,4 +1,5 @@
 // What a run of the mover asks of the directory, of gates and of shards with pieces.
+#include "base/assert.h"
 #include "codec/position.h"
 #include "node/internal/mover_run.h"
 #include "router/shard_walk.h"
@@ -88,6 +89,8 @@ base::Result<DirectoryChange> MoverRun::change_of(const ReadDirectory& now, Writ
     change.put(record);
     return change;
   }
+  OSTRAKA_ASSERT(goes_home(phase_) != progress_.is_taken_back,
+                 "a database's shards are dropped only when the home shard serves it");
   change.remove(cut_);
   for (const model::ShardRecord& shard : now.directory.shards) {
     if (shard.bounds.keyspace == cut_) {
@@ -99,6 +102,8 @@ base::Result<DirectoryChange> MoverRun::change_of(const ReadDirectory& now, Writ
 
 void MoverRun::set_gates(model::KeyspaceId keyspace, codec::GateState state, std::uint64_t round,
                          std::function<void(const Gates&)> then) {
+  OSTRAKA_ASSERT(progress_.epoch != 0 && progress_.attempt != 0,
+                 "a run claims its epoch in the directory before it changes a gate");
   const codec::GateOrder order{.state = state,
                                .epoch = progress_.epoch,
                                .attempt = progress_.attempt,
@@ -128,6 +133,7 @@ void MoverRun::on_gate(const std::shared_ptr<GateWalk>& walk, const std::string&
     fail(outdated());
     return;
   }
+  OSTRAKA_ASSERT(walk->open_calls > 0, "each gate answers once");
   Gates& all = walk->gates;
   all.is_any_open = all.is_any_open || report->state == codec::GateState::open;
   all.is_any_spoiled = all.is_any_spoiled || report->is_spoiled;
@@ -170,6 +176,7 @@ void MoverRun::put_page(const std::shared_ptr<Page>& page) {
     commands[shard == nullptr ? model::kHomeShard : shard->id].add(
         codec::put_piece_operation(target(), progress_.epoch, piece));
   }
+  OSTRAKA_ASSERT(page->open_calls == 0, "a page is resent only after all its answers");
   page->goes_again = false;
   page->open_calls = commands.size();
   for (auto& [shard, command] : commands) {
@@ -217,6 +224,7 @@ RouterCalls::OnAnswer MoverRun::on_success(std::function<void(const std::string&
 }
 
 void MoverRun::after(base::Duration pause, Then then) {
+  OSTRAKA_ASSERT(!after_pause_, "a move takes one step at a time");
   after_pause_ = std::move(then);
   timer_->arm(parts_.executor.now() + std::max(pause, base::Duration()));
 }

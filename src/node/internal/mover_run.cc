@@ -1,6 +1,8 @@
 // Copy, catch up, close, switch.
 #include "node/internal/mover_run.h"
 
+#include "base/assert.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -146,6 +148,8 @@ void MoverRun::check_target(Then then) {
 
 // Once all shards are closed and drained nothing changes in them any more.
 void MoverRun::close() {
+  OSTRAKA_ASSERT(is_switching(phase_) && !progress_.is_taken_back,
+                 "the source closes only when the move can no longer be cancelled");
   set_gates(source(), GateState::closed, progress_.pass, [this](const Gates& from) {
     if (from.are_drained) {
       is_last_pass_ = true;
@@ -170,6 +174,8 @@ void MoverRun::open_target() {
 }
 
 void MoverRun::vacate_home() {
+  OSTRAKA_ASSERT(phase_ == CutPhase::serving || (goes_home(phase_) && progress_.is_taken_back),
+                 "the home shard drops a database only when its own shards serve it");
   set_gates(home(), GateState::vacated, 0, [this](const Gates& /*home*/) {
     phase_ = CutPhase::serving;
     write(Writing::end, [this] { has_ended_ = true; });

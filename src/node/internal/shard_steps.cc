@@ -1,5 +1,6 @@
 #include "node/internal/shard_steps.h"
 
+#include "base/assert.h"
 #include "base/planted_bug.h"
 #include "model/appointment.h"
 #include "node/internal/shard_report.h"
@@ -50,6 +51,7 @@ Target with_voters(const std::vector<model::Holder>& voters, const model::Config
 }
 
 Target target_of(const ShardStep& step, const model::Configuration& now) {
+  OSTRAKA_ASSERT(!step.nodes.empty(), "a membership step names a node");
   const model::Holder& node = step.nodes.front();
   switch (step.kind) {
     case ShardStepKind::add_learner:
@@ -74,6 +76,7 @@ Target target_of(const ShardStep& step, const model::Configuration& now) {
 // Why the group would not go on under `target`: nobody could commit the change that would mend it.
 base::Status check(model::ShardId shard, const model::Configuration& target,
                    const model::Configuration& now, const protocol::ProtocolStatus& status) {
+  OSTRAKA_ASSERT(!target.voters.empty(), "a replica move leaves the shard a voter");
   std::size_t answering = 0;
   for (const model::Member& voter : target.voters) {
     const protocol::PeerStatus* peer = find(status, voter.id);
