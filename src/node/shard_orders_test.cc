@@ -274,6 +274,24 @@ TEST_F(ShardOrdersTest, AMergeThatAPinCancelsIsListedAsFailed) {
   }));
 }
 
+// The planner moved replicas of one shard while it froze the other again and again.
+TEST_F(ShardOrdersTest, LoweringTheReplicationFactorDuringAMergeDoesNotStallWrites) {
+  start_four();
+  ASSERT_TRUE(says(post(0, "shard/split", R"({"shard":2,"at":"key5"})"), " 200 "));
+  ASSERT_TRUE(run_until([this] { return says(ask(0, "GET", "shards"), R"({"id":3)"); }));
+  ASSERT_TRUE(
+      run_until([this] { return says(post(0, "shard/merge", R"({"shard":2})"), " 200 "); }));
+  ASSERT_TRUE(says(post(0, "keyspace/alter", R"({"name":"orders","replicas":1})"), " 200 "));
+  for (int write = 1; write <= 200; ++write) {
+    const base::Instant sent = scheduler_.now();
+    ASSERT_EQ(add(0, 17, "right", 1), write) << base::name_of(last_error_);
+    ASSERT_LT(scheduler_.now() - sent, Duration::seconds(3));
+    run_until([] { return false; }, Duration::milliseconds(100));
+  }
+  EXPECT_FALSE(says(ask(0, "GET", "shards"), R"({"id":3)"));
+  EXPECT_EQ(copy(leads())->protocol().configuration().voters.size(), 1U);
+}
+
 TEST_F(ShardOrdersTest, ANodeWithAFullDiskIsNotMadeLeader) {
   start_four();
   const std::size_t full = (leads() + 1) % 3;

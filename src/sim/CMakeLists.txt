@@ -52,6 +52,7 @@ set(scenario_names
     one_vote_per_term
     operator_move_merge
     operator_split_merge
+    pipelines_resharding
     power_all
     queues
     queues_alive

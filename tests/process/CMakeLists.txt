@@ -117,6 +117,7 @@ ostraka_process_fault_test(log_full)
 ostraka_process_fault_test(partition)
 ostraka_process_fault_test(corruption)
 ostraka_process_fault_test(repair)
+ostraka_process_test(short_scan)
 ostraka_process_fault_test(lost_tail)
 ostraka_process_fault_test(unfit_leader)
 ostraka_process_fault_test(replace)
@@ -171,7 +172,8 @@ endforeach()
 # These fill disks and load the machine: a stage of their own, one for each processor at a time.
 foreach(name IN ITEMS
     largest many_connections disk_full small_disk log_full corruption repair lost_tail unfit_leader
-    nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab)
+    nemesis thousand_shards released_data released_keyspaces upgrade upgrade.multi-paxos upgrade.zab
+    short_scan)
   if(TEST process.${name})
     set_tests_properties(process.${name} PROPERTIES LABELS "process;alone")
   endif()
