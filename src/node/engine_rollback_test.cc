@@ -25,10 +25,12 @@ class EngineRollbackTest : public KeyspacesTest {
   static constexpr Duration kReopening = Duration::milliseconds(50);
 
   // The store notices a reopened engine once per `housekeeping`.
-  void begin(Duration housekeeping) {
-    options_.store.log_keep_entries = 0;
-    options_.store.log_history_bytes = 0;
-    options_.store.log_keep_bytes = 0;
+  void begin(Duration housekeeping, bool truncates_logs = true) {
+    if (truncates_logs) {
+      options_.store.log_keep_entries = 0;
+      options_.store.log_history_bytes = 0;
+      options_.store.log_keep_bytes = 0;
+    }
     options_.store.housekeeping_interval = housekeeping;
     for (std::size_t i = 0; i < 3; ++i) {
       machines_[i]->job_latency = [](unsigned lane) {
@@ -221,6 +223,24 @@ TEST_F(EngineRollbackTest, AVoterWhoseStateIsMissingAtARestartLeavesTheGroupAndJ
   ASSERT_TRUE(run_until(is_voter));
   expect_equal_replicas({kFirst, kSecond});
   expect_filled(victim, 17, kKeyCount);
+}
+
+// The parent replayed its whole log, and overwrote its child's keys and state with older ones.
+TEST_F(EngineRollbackTest, AParentWhoseStateIsMissingDoesNotReplayItsLogOverItsChild) {
+  begin(Duration::seconds(1), /*truncates_logs=*/false);
+  create_range();
+  fill(17, kKeyCount);
+  split();
+  ASSERT_EQ(add(0, 17, "key7", 100), 108);
+  checkpoint_all();
+  const std::size_t victim = bystander();
+  ASSERT_TRUE(copy(victim, kFirst)->state_machine().erase().has_value());
+  ASSERT_TRUE(checkpoint(victim));
+  machines_[victim]->crash();
+  start(victim, member_with(options_.store));
+  wait(Duration::seconds(20));
+  ASSERT_EQ(add((victim + 1) % 3, 17, "key7", 1), 109);
+  expect_equal_replicas({kFirst, kSecond});
 }
 
 // The restart applies the split before the replica opens. The replica replayed nothing until a

@@ -79,18 +79,26 @@ class Nobody final : public kv::ApplyListener {
   }
 };
 
-std::optional<model::ShardId> split_off_by(const port::LogEntry& entry) {
+// The first command of the entry, if the entry has this type.
+std::optional<base::ByteView> body_of(const port::LogEntry& entry, codec::EntryType type) {
   if (entry.meta.kind != protocol::EntryKind::data) {
     return std::nullopt;
   }
   codec::EntryReader reader(entry.payload.view());
   const base::Result<codec::EntryHeader> header = reader.header();
   base::ByteView body;
-  if (!header.has_value() || header->type != codec::EntryType::split_shard ||
-      !reader.next(body).value_or(false)) {
+  if (!header.has_value() || header->type != type || !reader.next(body).value_or(false)) {
     return std::nullopt;
   }
-  const auto split = codec::decode_split(body);
+  return body;
+}
+
+std::optional<model::ShardId> split_off_by(const port::LogEntry& entry) {
+  const std::optional<base::ByteView> body = body_of(entry, codec::EntryType::split_shard);
+  if (!body.has_value()) {
+    return std::nullopt;
+  }
+  const auto split = codec::decode_split(*body);
   return split.has_value() ? std::optional(split->child) : std::nullopt;
 }
 
@@ -180,6 +188,36 @@ base::Result<std::vector<model::ShardId>> apply_splits(kv::StateMachine& state, 
   return std::move(nobody.children);
 }
 
+base::Result<bool> would_overwrite_newer(const port::RecoveredLog& log, port::Engine& engine,
+                                         const kv::SessionLimits& sessions) {
+  const bool gives_keys_away = std::ranges::any_of(log.entries, [](const port::LogEntry& entry) {
+    return body_of(entry, codec::EntryType::split_shard).has_value() ||
+           body_of(entry, codec::EntryType::merge_shards).has_value();
+  });
+  if (!gives_keys_away || log.entries.size() < kFoundedAt.value()) {
+    return false;
+  }
+  const std::optional<base::ByteView> definition =
+      body_of(log.entries[kFoundedAt.value() - 1], codec::EntryType::define_shard);
+  if (!definition.has_value()) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const model::ShardBounds founded, codec::decode_bounds(*definition));
+  OSTRAKA_ASSIGN(const std::vector<model::ShardId> stored, kv::shards_in(engine));
+  for (const model::ShardId shard : stored) {
+    kv::StateMachineOptions options;
+    options.learns_bounds = shard != model::kHomeShard;
+    options.cache_bytes = 0;
+    kv::StateMachine other(shard, engine, sessions, options);
+    OSTRAKA_TRY(other.load());
+    if (other.bounds().has_value() && other.bounds()->epoch > founded.epoch &&
+        overlap(*other.bounds(), founded)) {
+      return true;
+    }
+  }
+  return false;
+}
+
 base::Status begin_founded(kv::StateMachine& state, Recovery& recovery) {
   protocol::Recovered& recovered = recovery.recovered;
   if (!recovered.snapshot.index.is_none() || recovered.entries.size() < kFoundedAt.value() ||
@@ -193,6 +231,10 @@ base::Status begin_founded(kv::StateMachine& state, Recovery& recovery) {
     Nobody nobody;
     OSTRAKA_TRY(state.apply({unapplied.begin(), rest}, nobody));
     unapplied.erase(unapplied.begin(), rest);
+    // A failed apply reloads the state from the engine. Without its bounds there, the replica would
+    // not be seen by a neighbour's snapshot that covers its keys, and would replay its log over it.
+    // An engine that refuses writes now gets the bounds with the next write.
+    static_cast<void>(state.write_out());
   }
   recovered.applied = std::max(recovered.applied, kFoundedAt);
   recovered.snapshot = {kFoundedAt, recovered.entries[kFoundedAt.value() - 1].term,

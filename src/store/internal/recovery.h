@@ -34,6 +34,13 @@ struct Recovery {
     const std::shared_ptr<const model::Configuration>& initial, bool keeps_slots = false,
     const std::optional<model::ShardBounds>& bounds = {});
 
+// Whether the log of a shard without state would be replayed from its first entry over keys that a
+// split or merge has given to another shard in this engine. A crash loses the states of both, but
+// damage can lose one alone. Errors: those of reading the engine.
+[[nodiscard]] base::Result<bool> would_overwrite_newer(const port::RecoveredLog& log,
+                                                       port::Engine& engine,
+                                                       const kv::SessionLimits& sessions);
+
 using replica::kFoundedAt;
 
 // Applies these two at once, and lets the protocol begin behind them: who has nothing then gets a

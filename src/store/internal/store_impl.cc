@@ -295,8 +295,12 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
                                                   std::move(timed_options));
   OSTRAKA_ASSIGN(const kv::AppliedState applied, state->load());
   OSTRAKA_ASSIGN(port::RecoveredLog log, environment_.log.take_recovered(shard));
-  if (state_options.learns_bounds && applied.index.is_none() && !log.start.is_none()) {
-    return base::fail(base::ErrorCode::not_found, "the log of a piece without its state");
+  if (state_options.learns_bounds && applied.index.is_none()) {
+    OSTRAKA_ASSIGN(const bool overwrites,
+                   would_overwrite_newer(log, environment_.engine, options_.sessions));
+    if (overwrites || !log.start.is_none()) {
+      return base::fail(base::ErrorCode::not_found, "the log of a piece without its state");
+    }
   }
   // Without a term nobody was ever promised anything. After a crash a child has one in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
