@@ -188,19 +188,22 @@ base::Result<std::vector<model::ShardId>> apply_splits(kv::StateMachine& state, 
   return std::move(nobody.children);
 }
 
-base::Result<bool> would_overwrite_newer(const port::RecoveredLog& log, port::Engine& engine,
-                                         const kv::SessionLimits& sessions) {
+base::Status check_replay_from_start(const port::RecoveredLog& log, port::Engine& engine,
+                                     const kv::SessionLimits& sessions) {
+  if (!log.start.is_none()) {
+    return base::fail(base::ErrorCode::not_found, "the log of a piece without its state");
+  }
   const bool gives_keys_away = std::ranges::any_of(log.entries, [](const port::LogEntry& entry) {
     return body_of(entry, codec::EntryType::split_shard).has_value() ||
            body_of(entry, codec::EntryType::merge_shards).has_value();
   });
   if (!gives_keys_away || log.entries.size() < kFoundedAt.value()) {
-    return false;
+    return {};
   }
   const std::optional<base::ByteView> definition =
       body_of(log.entries[kFoundedAt.value() - 1], codec::EntryType::define_shard);
   if (!definition.has_value()) {
-    return false;
+    return {};
   }
   OSTRAKA_ASSIGN(const model::ShardBounds founded, codec::decode_bounds(*definition));
   OSTRAKA_ASSIGN(const std::vector<model::ShardId> stored, kv::shards_in(engine));
@@ -212,10 +215,10 @@ base::Result<bool> would_overwrite_newer(const port::RecoveredLog& log, port::En
     OSTRAKA_TRY(other.load());
     if (other.bounds().has_value() && other.bounds()->epoch > founded.epoch &&
         overlap(*other.bounds(), founded)) {
-      return true;
+      return base::fail(base::ErrorCode::not_found, "a newer shard holds some of its keys");
     }
   }
-  return false;
+  return {};
 }
 
 base::Status begin_founded(kv::StateMachine& state, Recovery& recovery) {

@@ -34,12 +34,13 @@ struct Recovery {
     const std::shared_ptr<const model::Configuration>& initial, bool keeps_slots = false,
     const std::optional<model::ShardBounds>& bounds = {});
 
-// Whether the log of a shard without state would be replayed from its first entry over keys that a
-// split or merge has given to another shard in this engine. A crash loses the states of both, but
-// damage can lose one alone. Errors: those of reading the engine.
-[[nodiscard]] base::Result<bool> would_overwrite_newer(const port::RecoveredLog& log,
-                                                       port::Engine& engine,
-                                                       const kv::SessionLimits& sessions);
+// Whether a shard without state can be rebuilt from its log. The log must begin at the first entry,
+// and no split or merge may have given its keys to another shard in this engine: the replay would
+// overwrite them. A crash loses the states of both shards, but damage can lose one alone.
+// Errors: not_found (it cannot), those of reading the engine.
+[[nodiscard]] base::Status check_replay_from_start(const port::RecoveredLog& log,
+                                                   port::Engine& engine,
+                                                   const kv::SessionLimits& sessions);
 
 using replica::kFoundedAt;
 

@@ -296,11 +296,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   OSTRAKA_ASSIGN(const kv::AppliedState applied, state->load());
   OSTRAKA_ASSIGN(port::RecoveredLog log, environment_.log.take_recovered(shard));
   if (state_options.learns_bounds && applied.index.is_none()) {
-    OSTRAKA_ASSIGN(const bool overwrites,
-                   would_overwrite_newer(log, environment_.engine, options_.sessions));
-    if (overwrites || !log.start.is_none()) {
-      return base::fail(base::ErrorCode::not_found, "the log of a piece without its state");
-    }
+    OSTRAKA_TRY(check_replay_from_start(log, environment_.engine, options_.sessions));
   }
   // Without a term nobody was ever promised anything. After a crash a child has one in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
