@@ -90,6 +90,15 @@ TEST_F(Shard, HoldsNothingBeforeItsLogSaysWhat) {
   EXPECT_EQ(replica.run(op(OpCode::set, "a", "1")), "!wrong_shard");  // another keyspace
 }
 
+TEST_F(Shard, KeepsItsBoundsWhenAFailedApplyReloadsTheState) {
+  StateMachineOptions options = learning();
+  options.write_behind_bytes = 1U << 20;
+  Replica buffered(world, model::ShardId(6), {}, options);
+  buffered.define(between("a", "m"));
+  ASSERT_TRUE(buffered.machine().load().has_value());
+  EXPECT_EQ(buffered.machine().bounds(), between("a", "m"));
+}
+
 TEST_F(Shard, BoundsThatWouldReachIntoAnotherShardStopApply) {
   model::ShardBounds whole = between("", "");
   whole.keyspace = kSpace;

@@ -64,7 +64,7 @@ TEST_F(Split, TheUpperPartIsAShardOfItsOwnAsSoonAsTheEngineHasIt) {
   EXPECT_EQ(parent->told.splits, std::vector<model::ShardId>{kChild});
   EXPECT_EQ(parent->machine().bounds(), between("", "m", 2));
   EXPECT_EQ(parent->read(at(OpCode::get, "z")), "!wrong_shard");
-  EXPECT_TRUE(stored().empty());
+  EXPECT_EQ(stored(), std::vector<model::ShardId>{kParent});
   write_out(*parent);
   EXPECT_EQ(stored(), (std::vector<model::ShardId>{kParent, kChild}));
 

@@ -63,6 +63,7 @@ class StateMachine::Impl {
 
   base::Status load() {
     ++loads;
+    version_before_load = std::max(version_before_load, state.applied.cluster_version);
     applier.reset();
     maintenance.reset();
     base::Status loaded = state.load();
@@ -151,6 +152,8 @@ class StateMachine::Impl {
   PastReads past_reads;
   std::optional<base::Error> failure;
   std::uint64_t loads = 0;
+  // The engine may reopen at a state older than the raise, but a committed raise stays in force.
+  model::ClusterVersion version_before_load;
 };
 
 StateMachine::StateMachine(model::ShardId shard, port::Engine& engine, SessionLimits limits,
@@ -230,7 +233,7 @@ model::LogIndex StateMachine::configuration_index() const {
 }
 
 model::ClusterVersion StateMachine::cluster_version() const {
-  return impl_->state.applied.cluster_version;
+  return std::max(impl_->version_before_load, impl_->state.applied.cluster_version);
 }
 
 const std::optional<model::ShardBounds>& StateMachine::bounds() const {

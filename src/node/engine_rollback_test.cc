@@ -2,6 +2,7 @@
 // running. No replica may act on what it knew before, whatever split, merge or snapshot is running.
 #include "node/keyspaces_world_test.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -128,6 +129,19 @@ class EngineRollbackTest : public KeyspacesTest {
     ASSERT_TRUE(add(other, 17, key, 100).has_value());
     wait(Duration::milliseconds(200));
     ASSERT_TRUE(checkpoint(other) && checkpoint((node + 2) % 3));
+  }
+
+  // Two shards with keys and a checkpoint; their merge is ordered.
+  void begin_merge() {
+    begin(Duration::milliseconds(500));
+    create_range(R"(,"split_at":["key5"])");
+    fill(17, kKeyCount);
+    checkpoint_all();
+    ASSERT_TRUE(post(0, "shard/merge", R"({"shard":2})").contains(" 200 "));
+  }
+  bool has_merged(std::size_t node) {
+    const auto& bounds = copy(node, kFirst)->state_machine().bounds();
+    return bounds.has_value() && bounds->upper.empty();
   }
 
   void load_as_after_failed_apply(std::size_t node, model::ShardId shard) {
@@ -364,16 +378,9 @@ TEST_F(EngineRollbackTest, ANodeOutlastsADiskThatIsFullAgainBeforeTheEngineHasRe
 
 // The replay of the merge needs the right shard. Its deletion erased the keys on every node.
 TEST_F(EngineRollbackTest, AnAbsorbedShardStaysUntilTheMergeIsInACheckpoint) {
-  begin(Duration::milliseconds(500));
-  create_range(R"(,"split_at":["key5"])");
-  fill(17, kKeyCount);
-  checkpoint_all();
-  ASSERT_TRUE(post(0, "shard/merge", R"({"shard":2})").contains(" 200 "));
-  const auto has_merged = [this](std::size_t i) {
-    const auto& bounds = copy(i, kFirst)->state_machine().bounds();
-    return bounds.has_value() && bounds->upper.empty();
-  };
-  ASSERT_TRUE(run_until([&] { return everywhere(has_merged); }));
+  begin_merge();
+  ASSERT_TRUE(
+      run_until([&] { return everywhere([this](std::size_t i) { return has_merged(i); }); }));
   for (std::size_t i = 0; i < 3; ++i) {
     set_full(i, true);
     store_of(i).delete_piece(kSecond);
@@ -392,15 +399,48 @@ TEST_F(EngineRollbackTest, AnAbsorbedShardStaysUntilTheMergeIsInACheckpoint) {
   expect_filled(0, 17, kKeyCount);
 }
 
-// Announcing the older version would admit programs that cannot read the cluster's data.
-TEST_F(EngineRollbackTest, TheAnnouncedClusterVersionNeverGoesBack) {
+class MissedMergeAndSplit : public EngineRollbackTest,
+                            public ::testing::WithParamInterface<const char*> {};
+INSTANTIATE_TEST_SUITE_P(BelowAndAtTheOldBound, MissedMergeAndSplit,
+                         ::testing::Values("key3", "key5"));
+
+// The node kept its replica of the merged shard until the new shard had a majority, and did not
+// join the new shard while it kept that replica.
+TEST_P(MissedMergeAndSplit, TheNodeCompletesTheNewShardsMajority) {
+  begin_merge();
+  const auto is_serving = [this](std::size_t i) {
+    return !copy(i, kSecond)->state_machine().freeze().has_value();
+  };
+  ASSERT_TRUE(run_until([&] { return !everywhere(is_serving); }));
+  const std::size_t behind = bystander();
+  const std::size_t survivor = (behind + 1) % 3;
+  isolate(behind);
+  ASSERT_TRUE(run_until([&] { return has_merged(survivor); }));
+  ASSERT_FALSE(has_merged(behind));
+  const std::string order = std::string(R"({"shard":2,"at":")") + GetParam() + "\"}";
+  wait(Duration::seconds(60));  // until the merged shard's group is gone
+  ASSERT_THAT(post(survivor, "shard/split", order), ::testing::HasSubstr(" 200 "));
+  wait(Duration::seconds(5));
+  leave_behind(behind, "key1");
+  machines_[(behind + 2) % 3]->crash();
+  wait(Duration::seconds(10));
+  fabric_.heal_all();
+  wait(Duration::seconds(40));
+  EXPECT_EQ(add(survivor, 17, "key7", 100), 108);
+}
+
+// Announcing the older version would admit programs that cannot read the cluster's data, and the
+// node would refuse clients' commands that the cluster supports.
+TEST_F(EngineRollbackTest, TheClusterVersionNeverGoesBack) {
   begin(Duration::seconds(9));
   const std::size_t node = bystander();
   await_housekeeping();
   roll_back(node);
   wait(kReopening);
   load_as_after_failed_apply(node, model::kHomeShard);
-  ASSERT_EQ(replica(node)->cluster_version(), model::kClusterVersionFirst);
+  ASSERT_TRUE(replica(node)->applied().is_none());
+  EXPECT_EQ(replica(node)->cluster_version(), replica((node + 1) % 3)->cluster_version());
+  EXPECT_TRUE(machines_[node]->node->router()->has_transactions());
   wait(Duration::seconds(2));
   EXPECT_EQ(machines_[node]->log.count("the cluster is at version 1"), 0U);
 }

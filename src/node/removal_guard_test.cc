@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <initializer_list>
+#include <memory>
 #include <string>
 
 namespace ostraka::node {
@@ -61,6 +62,38 @@ TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
 TEST_F(RemovalGuard, KeepsAHolderThatMayBecomeTheOnlyVoter) {
   describe(1, {1});
   EXPECT_THAT(objection(), ::testing::HasSubstr("about to hold the only replica"));
+}
+
+// Node 4 has been silent for a short time and holds a replica of a shard with a primary.
+class RemovalOfASilentHolder : public RemovalGuard {
+ protected:
+  [[nodiscard]] std::string objection(const model::Replication& rules, std::uint32_t primary,
+                                      std::uint32_t backup) {
+    directory_ = {};
+    picture_ = {};
+    describe(3, {1, 2, 4});
+    directory_.shards[0].appointment = {std::make_shared<const model::Appointment>(
+        model::Appointment{.primary = model::NodeId(primary),
+                           .backups = {model::NodeId(backup)},
+                           .rules = rules})};
+    model::Member member;
+    member.id = model::NodeId(4);
+    return removal_objection(member, directory_, picture_, {member.id}, {});
+  }
+};
+
+// Its request to continue alone may be in the home shard's log already.
+TEST_F(RemovalOfASilentHolder, WaitsUntilTheShardHasGoneOnWithoutIt) {
+  const model::Replication chain{.kind = model::ReplicationKind::chain};
+  EXPECT_THAT(objection(chain, 4, 1), ::testing::HasSubstr("in-sync replica"));
+  EXPECT_THAT(objection(chain, 1, 4), ::testing::HasSubstr("in-sync replica"));
+  EXPECT_EQ(objection(chain, 1, 2), "");
+}
+
+TEST_F(RemovalOfASilentHolder, DoesNotWaitInAModeInWhichNoReplicaContinuesAlone) {
+  const model::Replication protection{.kind = model::ReplicationKind::primary_backup,
+                                      .mode = model::BackupMode::protection};
+  EXPECT_EQ(objection(protection, 1, 4), "");
 }
 
 }  // namespace

@@ -54,6 +54,18 @@ TEST_F(RemovedNode, RefusesEveryCommandAndClosesItsConnections) {
   EXPECT_TRUE(run_until([&has_stopped] { return has_stopped; }));
 }
 
+// They still reach each other, and would be a write quorum of the default keyspace.
+TEST_F(RemovedNode, TwoRemovedNodesAcknowledgeNoWrite) {
+  begin(5);
+  for (const char* name : {"n4", "n5"}) {
+    drain(name);
+    remove_member(name);
+  }
+  wait(Duration::seconds(30));
+  expect_refusals(3);
+  expect_refusals(4);
+}
+
 TEST_F(RemovedNode, LearnsOfItsRemovalWhenAPartitionHeals) {
   begin(4, kOneReplica);
   isolate(3);

@@ -1,10 +1,12 @@
 // Encodings of the oldest and the newest servers, built byte by byte.
 #include "rdb/back_length.h"
+#include "rdb/encoding.h"
 #include "rdb/file.h"
 #include "rdb/value.h"
 
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -110,6 +112,19 @@ TEST(OldFiles, HaveNoChecksumBeforeVersionFive) {
     EXPECT_EQ(keys_in(reader), Texts{"k"}) << head;
     EXPECT_EQ(reader.offset(), file.size());
   }
+}
+
+TEST(OldFiles, HaveAChecksumFromVersionFive) {
+  std::string file = "REDIS0005\xfe\0\0\1k\1v\xff"s;
+  const std::uint64_t sum = checksum(file);
+  base::Writer(file).u64(sum);
+  FileReader intact(file, /*compares=*/true);
+  EXPECT_EQ(keys_in(intact), Texts{"k"});
+  EXPECT_EQ(intact.offset(), file.size());
+
+  file[file.find('v')] = 'w';
+  FileReader damaged(file, /*compares=*/true);
+  EXPECT_TRUE(keys_in(damaged).back().contains("checksum"));
 }
 
 TEST(OldFiles, ZipmapsAreRead) {

@@ -80,6 +80,8 @@ class Host {
     return {};
   }
   virtual void on_absorbed(model::ShardId /*shard*/, model::ShardId /*right*/) {}
+  // An apply met damaged data, and the replica has gone back to its state in the engine.
+  virtual void on_apply_undone(model::ShardId /*shard*/) {}
   // Stored data was found damaged. The replica goes on with what is whole, and is told when all of
   // it has been replaced (Replica::set_damaged, reload_state).
   virtual void on_damaged(model::ShardId shard, const base::Error& error) = 0;

@@ -280,7 +280,7 @@ class Replica final {
   [[nodiscard]] bool leads() const;
   [[nodiscard]] model::NodeId leader() const;  // none when unknown
   [[nodiscard]] model::LogIndex applied() const;
-  // As applied here. What came with a version is proposed, written and sent only when this says so.
+  // The highest applied here. A version's formats are proposed, written and sent only from then on.
   [[nodiscard]] model::ClusterVersion cluster_version() const;
   [[nodiscard]] bool asleep() const;
   [[nodiscard]] bool disk_full() const;  // the log, the engine or the file system, nearly or quite

@@ -3,10 +3,12 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace ostraka::script {
 namespace {
@@ -32,6 +34,20 @@ TEST_F(StringTable, EveryByteChangesTheHash) {
     }
     EXPECT_EQ(hashes.size(), size);
   }
+}
+
+// Interning compares a new string with all of its hash chain, so short chains mean linear time.
+TEST_F(StringTable, SimilarDocumentsDoNotShareAHashChain) {
+  constexpr int kDocuments = 30'000;
+  constexpr std::uint32_t kChains = 1U << 15;
+  std::vector<int> lengths(kChains);
+  for (int id = 0; id < kDocuments; ++id) {
+    push(R"({"id":)" + std::to_string(100'000 + id) + R"(,"text":")" + std::string(500, 'x') +
+         "\"}");
+    ++lengths[interned_hash(lua, -1) % kChains];
+    lua_pop(lua, 1);
+  }
+  EXPECT_LE(std::ranges::max(lengths), 16);
 }
 
 TEST_F(StringTable, EqualStringsAreOneObjectHoweverTheyAreMade) {

@@ -16,6 +16,8 @@ set(scenario_names
     cut_faults
     cut_steps
     d1_ack_power
+    damage_moves
+    damage_resharding
     damaged_learner
     e10_next_version
     e2_kinds

@@ -10,7 +10,8 @@ ostraka_module(
           internal/store_impl.cc internal/successions.cc internal/wake_queue.cc salvage.cc store.cc
           piece_salvage.cc
   HEADERS integrity_status.h options.h piece_salvage.h salvage.h shared_bytes.h store.h
-  INTERNAL_HEADERS internal/acquaintances.h internal/budgets.h internal/checkpointer.h
+  INTERNAL_HEADERS internal/absorber_search.h internal/acquaintances.h internal/budgets.h
+                   internal/checkpointer.h
                    internal/context.h internal/engine_replacement.h internal/quarantine.h internal/salvage_entries.h
                    internal/deletions.h internal/log_rest.h internal/peer_link.h internal/recovery.h internal/repair.h
                    internal/scrubber.h internal/shard_walk.h internal/silence.h internal/snapshot_frame.h
@@ -19,7 +20,8 @@ ostraka_module(
                    internal/snapshot_sender.h internal/store_impl.h
                    internal/successions.h internal/wake_queue.h
   DEPS base model port codec protocol/core protocol/engines protocol/quorum replica peer kv
-  TESTS acquaintances_test.cc cluster_test.cc engines_test.cc founding_test.cc many_shards_test.cc
+  TESTS absorber_search_test.cc acquaintances_test.cc cluster_test.cc engines_test.cc
+        founding_test.cc many_shards_test.cc
         newcomer_test.cc
         repair_test.cc
         salvage_test.cc scripts_test.cc

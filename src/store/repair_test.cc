@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <string>
 #include <utility>
 
@@ -130,6 +131,17 @@ TEST_F(Repairs, ReadingEverythingFindsDamageBeforeAClient) {
   engine(damaged).spoil();
   expect_repaired(damaged);
   EXPECT_EQ(status(damaged).scrub.damages, 1U);
+}
+
+// The scrubber followed the end of the log for as long as there were writes.
+TEST_F(Repairs, AScrubPassEndsWhileTheLogGrows) {
+  const model::NodeId node = other_than(cluster_.leader());
+  const std::uint64_t passes = status(node).scrub.passes;
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_TRUE(cluster_.put("k", "v"));
+    cluster_.run(base::Duration::milliseconds(100));
+  }
+  EXPECT_GE(status(node).scrub.passes, passes + 2);
 }
 
 TEST(RepairsWithGuestRows, WaitUntilUnreadableOnesMayBeDropped) {

@@ -1,6 +1,7 @@
 """A node that runs out of memory says so, and has its data when it is given more."""
 
 import contextlib
+import signal
 import sys
 
 from harness import Cluster, wait_until
@@ -23,6 +24,14 @@ def main():
         assert node.process.returncode == OUT_OF_MEMORY, node.process.returncode
         assert "out of memory" in node.last_line() and "ulimit -v" in node.last_line()
         assert b"--cache-mb 38, --client-memory-mb 256; below the minimum" in node.output()
+
+        # The log may hold a large value, so a restart under the same limit may fail, too.
+        node.start(wait=False)
+        wait_until(lambda: node.has_ended() or cluster.leader(), 60, "the node leads or ends")
+        if node.is_running():
+            node.kill()
+        assert node.process.returncode in (OUT_OF_MEMORY, -signal.SIGKILL), node.last_line()
+        assert b"bad_alloc" not in node.output()
 
         node.prefix = []
         node.start()

@@ -45,6 +45,12 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     add_test(NAME sim.kept.${scenario}.${seed} COMMAND ostraka sim --scenario ${scenario} --seed ${seed})
     set_tests_properties(sim.kept.${scenario}.${seed} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
+  # The swarm rarely combines damage, a rollback and a split or merge on one node.
+  foreach(first IN ITEMS 1 101)
+    add_test(NAME sim.damage_resharding.${first}
+             COMMAND ostraka sim --scenario damage_resharding --seed ${first} --runs 100)
+    set_tests_properties(sim.damage_resharding.${first} PROPERTIES LABELS sim TIMEOUT 600)
+  endforeach()
   # A database is cut under the other engines, too.
   foreach(engine IN ITEMS multi-paxos zab)
     foreach(scenario IN ITEMS cut_calm cut_faults cut_steps)

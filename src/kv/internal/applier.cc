@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::kv {
@@ -143,6 +144,9 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
       break;
   }
   note_applied(entry);
+  if (header.type == codec::EntryType::define_shard) [[unlikely]] {
+    store_bounds(listener);
+  }
   if (header.type == codec::EntryType::consistency_check) [[unlikely]] {
     return begin_check(reader, entry.meta.index);
   }
@@ -187,6 +191,13 @@ base::Status Applier::define_shard(codec::EntryReader& reader) {
         std::max(state_.applied.cluster_version, model::ClusterVersion(2));
   }
   return {};
+}
+
+// A failed apply reloads the state from the engine. Without its bounds there, the replica would not
+// be seen by a neighbour's snapshot that covers its keys, and would replay its log over them.
+void Applier::store_bounds(ApplyListener& listener) {
+  deliver(listener);
+  std::ignore = state_.write();  // an engine that refuses now gets the bounds with the next write
 }
 
 base::Status Applier::split_shard(codec::EntryReader& reader, model::LogIndex index,

@@ -53,6 +53,7 @@ class Applier {
                                               codec::EntryReader& reader, model::LogIndex index);
   [[nodiscard]] base::Status raise_cluster_version(codec::EntryReader& reader);
   [[nodiscard]] base::Status define_shard(codec::EntryReader& reader);
+  void store_bounds(ApplyListener& listener);
   [[nodiscard]] base::Status split_shard(codec::EntryReader& reader, model::LogIndex index,
                                          ApplyListener& listener);
   // What an entry wants that has to wait for another shard is asked before anything of it is done.

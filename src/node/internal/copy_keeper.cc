@@ -152,7 +152,8 @@ std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& he
     heir = record.merged || record.expected ? heir : &record;
     // Nobody here takes the keys of one that was merged when the copy of its heir has gone: what is
     // left of it would only keep the next copy out, which brings them along.
-    const bool is_left_over = record.merged && heir != nullptr && !here.contains(heir->id);
+    const bool is_left_over = record.merged && heir != nullptr &&
+                              (!here.contains(heir->id) || has_split_off(*heir, record));
     if (has(record.holders, parts_.self) && !is_left_over) {
       given.insert(record.id);
     }
@@ -163,6 +164,14 @@ std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& he
     }
   }
   return given;
+}
+
+// The left shard was split again at the old bound, and its replica here is past that split.
+bool CopyKeeper::has_split_off(const model::ShardRecord& left,
+                               const model::ShardRecord& merged) const {
+  replica::Replica* copy = parts_.store.find(left.id);
+  return copy != nullptr && !left.bounds.holds(merged.bounds.lower) &&
+         copy->state_machine().bounds() == left.bounds && left.bounds.epoch > merged.bounds.epoch;
 }
 
 bool CopyKeeper::is_salvaged(model::ShardId shard) const {
@@ -274,7 +283,7 @@ void CopyKeeper::begin_some() {
     return;
   }
   begun_at_ = now;
-  std::optional<std::vector<model::ShardBounds>> held;
+  std::optional<std::vector<Held>> held;
   std::size_t count = 0;
   for (; begun_ < directory_.shards.size(); ++begun_) {
     const model::ShardRecord& record = directory_.shards[begun_];
@@ -299,7 +308,7 @@ void CopyKeeper::begin_some() {
     }
     begin(record);
     young_.push_back(record.id);
-    held->push_back(record.bounds);
+    held->push_back({.bounds = record.bounds});
     ++count;
   }
 }
@@ -330,12 +339,18 @@ bool CopyKeeper::is_needed(model::ShardId merged, const model::Directory& direct
   });
 }
 
-std::vector<model::ShardBounds> CopyKeeper::held_here() const {
-  std::vector<model::ShardBounds> held;
+bool CopyKeeper::is_merged_away(model::ShardId shard) const {
+  const auto kept = kept_.find(shard);
+  return kept != kept_.end() && kept->second.is_reported && !may_be_given_again(shard) &&
+         !is_salvaged(shard);
+}
+
+std::vector<CopyKeeper::Held> CopyKeeper::held_here() const {
+  std::vector<Held> held;
   for (const model::ShardId shard : parts_.store.shards()) {
     const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
     if (state.bounds().has_value() && !(state.freeze().has_value() && state.freeze()->absorbed)) {
-      held.push_back(*state.bounds());
+      held.push_back({.bounds = *state.bounds(), .is_merged_away = is_merged_away(shard)});
     }
   }
   return held;
@@ -344,10 +359,16 @@ std::vector<model::ShardBounds> CopyKeeper::held_here() const {
 // A copy here still has these keys: of a shard that was split, while this replica lags. What it
 // applies yet would overwrite newer data of the other. One that does not know yet what it holds,
 // after a restart or at its beginning, may be such a copy.
-bool CopyKeeper::is_held(const model::ShardRecord& wanted,
-                         const std::vector<model::ShardBounds>& held) const {
+bool CopyKeeper::is_held(const model::ShardRecord& wanted, const std::vector<Held>& held) const {
   const model::ShardBounds& keys = wanted.bounds;
-  if (std::ranges::any_of(held, [&](const auto& bounds) { return overlap(bounds, keys); })) {
+  // A merged replica is kept until its successor has a majority, and that may need this node. So
+  // the successor begins beside it, and the successor's snapshot replaces it.
+  const auto is_in_the_way = [&keys](const Held& other) {
+    const bool is_replaced =
+        other.is_merged_away && other.bounds.epoch < keys.epoch && other.bounds.lower >= keys.lower;
+    return overlap(other.bounds, keys) && !is_replaced;
+  };
+  if (std::ranges::any_of(held, is_in_the_way)) {
     return true;
   }
   if (keys.epoch <= model::Epoch(1)) {

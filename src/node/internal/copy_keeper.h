@@ -74,10 +74,16 @@ class CopyKeeper {
   [[nodiscard]] bool may_be_given_again(model::ShardId shard) const;
   // Before `next` takes the place of the directory that is followed.
   void note_closed(const model::Directory& next);
+  struct Held {
+    model::ShardBounds bounds;
+    bool is_merged_away = false;  // its shard is gone, and it is kept for lack of evidence
+  };
   // What the copies here hold, also those that the directory does not know any more.
-  [[nodiscard]] std::vector<model::ShardBounds> held_here() const;
-  [[nodiscard]] bool is_held(const model::ShardRecord& wanted,
-                             const std::vector<model::ShardBounds>& held) const;
+  [[nodiscard]] std::vector<Held> held_here() const;
+  [[nodiscard]] bool has_split_off(const model::ShardRecord& left,
+                                   const model::ShardRecord& merged) const;
+  [[nodiscard]] bool is_merged_away(model::ShardId shard) const;
+  [[nodiscard]] bool is_held(const model::ShardRecord& wanted, const std::vector<Held>& held) const;
   [[nodiscard]] bool is_missing(const model::ShardRecord& record) const;
   // Begins the next copies of those that the directory gives this node.
   void begin_some();

@@ -23,9 +23,17 @@ bool votes(const placement::ShardPicture& shard, model::NodeId node) {
 
 std::string need_of_appointed(const Removal& removal, const model::ShardRecord& record) {
   const auto stays = [&removal](model::NodeId node) { return removal.staying.contains(node); };
+  const model::Appointment& appointment = *record.appointment;
+  // An in-sync replica may have asked to continue alone just before it fell silent. That request
+  // can still commit after this check, and the removal would then take the only complete replica.
+  if (removal.is_silent && appointment.names(removal.member.id) &&
+      !model::has_mode(appointment.rules, model::BackupMode::protection)) {
+    return fmt::format("'{}' is still an in-sync replica of shard {}", removal.member.name,
+                       record.id.value());
+  }
   // Only the primary and its backups have every write. While the member answers, they can change.
-  if (removal.is_silent && (stays(record.appointment->primary) ||
-                            std::ranges::any_of(record.appointment->backups, stays))) {
+  if (removal.is_silent &&
+      (stays(appointment.primary) || std::ranges::any_of(appointment.backups, stays))) {
     return {};
   }
   return fmt::format("'{}' has a copy of shard {}, whose copies are appointed", removal.member.name,

@@ -22,14 +22,16 @@ class Modes : public ::testing::Test {
   // Node 1 is primary.
   void start(const model::Replication& rules, std::uint32_t voters, std::uint32_t spares = 0) {
     engine_ = probe(rules);
-    testing::ClusterOptions options;
+    launch(voters, spares, {});
+    run(600);
+    ASSERT_TRUE(writes(1));
+  }
+  void launch(std::uint32_t voters, std::uint32_t spares, testing::ClusterOptions options) {
     options.engine = &engine_;
     options.voters = voters;
     options.spares = spares;
     cluster_ = std::make_unique<testing::Cluster>(options);
     cluster_->start();
-    run(600);
-    ASSERT_TRUE(writes(1));
   }
   void TearDown() override { EXPECT_EQ(cluster_->violation().value_or(""), ""); }
 
@@ -155,6 +157,25 @@ TEST_F(Modes, AvailabilityWaitsItsTimeGoesOnAloneAndComesBack) {
   for (int i = 0; i < 500; ++i) {  // under load
     propose(1);
     run(1);
+  }
+  EXPECT_EQ(named(), (Nodes{1, 2}));
+}
+
+// A primary that is alone commits at once, so this backup is always a round trip behind.
+TEST_F(Modes, ADistantBackupComesBackUnderLoad) {
+  engine_ = probe(availability(500));
+  testing::ClusterOptions options;
+  options.delay_min_us = 100'000;
+  options.delay_max_us = 101'000;
+  launch(2, 0, options);
+  run(2000);
+  cluster_->crash(2);
+  run(3000);
+  ASSERT_EQ(named(), Nodes{1});
+  cluster_->restart(2);
+  for (int i = 0; i < 1000; ++i) {
+    propose(1);
+    run(10);
   }
   EXPECT_EQ(named(), (Nodes{1, 2}));
 }

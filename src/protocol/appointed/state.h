@@ -48,12 +48,35 @@ struct ToldTime {
 };
 
 // Another member, at the primary.
+// The stable index of one heartbeat round trip ago, measured for one peer. Under load a distant
+// peer is always that far behind, so a fixed interval would never let it become a backup.
+class CatchUpMark {
+ public:
+  explicit CatchUpMark(model::LogIndex stable = {}) : mark_(stable), next_(stable) {}
+
+  // Called before heartbeat `round` is sent. `answered`: the newest round the peer confirmed.
+  void advance(model::LogIndex stable, std::uint64_t round, std::uint64_t answered) {
+    if (answered >= next_round_) {
+      mark_ = next_;
+      next_ = stable;
+      next_round_ = round;
+    }
+  }
+  [[nodiscard]] bool is_reached_by(model::LogIndex match) const { return match >= mark_; }
+
+ private:
+  model::LogIndex mark_;
+  model::LogIndex next_;  // becomes the mark when next_round_ is confirmed
+  std::uint64_t next_round_ = 0;
+};
+
 struct Peer {
   model::NodeId id;
   bool votes = false;
   bool counts = false;  // named by the appointment that is known, or by the one that is asked for
   std::optional<base::Instant> joining_since;  // waited for, so that it can come to count
   base::Instant joins_again_at;                // after it did not catch up in time
+  CatchUpMark catch_up;
   Progress log;
   base::Instant heard;
   base::Instant stored_at;  // match rose, or it had all that is durable here
@@ -89,8 +112,7 @@ struct Leading {
   base::Instant lease_until;  // never = no backup counts; the origin = none
   model::LogIndex first_of_epoch;
   std::uint64_t unstable_bytes = 0;
-  model::LogIndex stable_at_tick;  // who has that much is about to catch up
-  bool lacks_backups = false;      // in the mode protection: nothing can be committed now
+  bool lacks_backups = false;  // in the mode protection: nothing can be committed now
   std::optional<Change> change;
   PendingReads reads;
   Ring<PendingRead> reads_behind;  // confirmed; they wait for the commit of their index

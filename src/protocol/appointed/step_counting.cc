@@ -46,6 +46,7 @@ void Appointed::take_peers() {
       peer.id = member.id;
       peer.heard = now_;
       peer.stored_at = now_;
+      peer.catch_up = CatchUpMark(stable_);
       if (is_chain()) {
         peer.reads_until = now_ + settings_.lease;  // by the head that handed over
         watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
@@ -169,7 +170,7 @@ void Appointed::choose_joiners(const model::Configuration& members) {
   }
   for (Peer& peer : leading_.peers) {
     const bool is_near =
-        (peer.log.flow == Flow::replicate && peer.log.match >= leading_.stable_at_tick) ||
+        (peer.log.flow == Flow::replicate && peer.catch_up.is_reached_by(peer.log.match)) ||
         planted(base::PlantedBug::appointed_counts_at_once);
     if (serving < wanted && !peer.counts && !peer.joining_since && is_near && can_serve(peer) &&
         now_ >= peer.joins_again_at) {

@@ -58,13 +58,17 @@ void Appointed::on_heartbeat_timer() {
     if (peer.log.match >= durable()) {
       peer.stored_at = now_;
     }
+    if (is_absent(peer)) {
+      peer.catch_up = CatchUpMark(stable_);  // an old mark would make commits wait for a backlog
+    } else {
+      peer.catch_up.advance(stable_, leading_.round + 1, peer.round);
+    }
   }
   transfer_.expire(now_, self_, *out_);
   end_reads(now_, base::ErrorCode::no_quorum);
   settle_change();
   out_->appointment = asked_;
   reconsider();
-  leading_.stable_at_tick = stable_;
   send_heartbeats();
   go_on();
 }

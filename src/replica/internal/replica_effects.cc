@@ -199,7 +199,8 @@ void Replica::Impl::handle_snapshots(const protocol::Effects& effects) {
     parts_.host.on_send_snapshot(parts_.shard, request);
   }
   if (effects.install_snapshot.has_value()) {
-    OSTRAKA_ASSERT(effects.install_snapshot->index > parts_.state_machine->applied(),
+    // Equal when a replayed split has given its first state to a replica that began empty.
+    OSTRAKA_ASSERT(effects.install_snapshot->index >= parts_.state_machine->applied(),
                    "a snapshot never takes the state back");
     flags_.installing = true;
     apply_loop_.pause();

@@ -191,6 +191,7 @@ base::ErrorCode Replica::Impl::on_damage(const base::Error& error) {
 }
 
 bool Replica::Impl::on_apply_damaged(const base::Error& error) {
+  parts_.host.on_apply_undone(parts_.shard);
   std::ignore = on_damage(error);
   return has_others();
 }

@@ -156,6 +156,21 @@ std::string CartWorkload::difference_of_copies() {
   return {};
 }
 
+std::size_t CartWorkload::partitions_to_hand_off() {
+  std::size_t count = 0;
+  for (const std::string& name : world_.present()) {
+    node::Node* const node = world_.machine(name).node();
+    if (node == nullptr) {
+      continue;
+    }
+    const leaderless::Status status = node->leaderless()->status();
+    for (const leaderless::KeyspaceStatus& keyspace : status.keyspaces) {
+      count += keyspace.partitions_with_strays;
+    }
+  }
+  return count;
+}
+
 void CartWorkload::read_finally(const std::vector<std::string>& command,
                                 std::function<std::string(const Reply&)> judge) {
   ask(0, command, [this, key = command[1], verdict_of = std::move(judge)](const Reply& reply) {
@@ -170,8 +185,14 @@ void CartWorkload::read_finally(const std::vector<std::string>& command,
 
 // Before anything is read: reads would repair.
 void CartWorkload::read_final_state() {
-  const base::Instant limit = world_.now() + kConvergenceLimit;
+  base::Instant limit = world_.now() + kConvergenceLimit;
+  std::size_t fewest = partitions_to_hand_off();
   while (!world_.violation() && !difference_of_copies().empty()) {
+    // Handoff moves one partition per round trip, keyspace by keyspace. Only a stall is a failure.
+    if (const std::size_t left = partitions_to_hand_off(); left < fewest) {
+      fewest = left;
+      limit = world_.now() + kConvergenceLimit;
+    }
     if (world_.now() >= limit) {
       world_.fail("I-Q5: " + difference_of_copies());
     }

@@ -34,6 +34,7 @@ class Context {
   // Entries of the log were found damaged: a checkpoint lets go of them.
   virtual void on_log_damage(const base::Error& damage) = 0;
   [[nodiscard]] virtual EngineReplacement& engine_replacement() = 0;
+  [[nodiscard]] virtual bool is_erasing_replicas() const = 0;
   // No installation or deletion is half done.
   [[nodiscard]] virtual bool is_engine_settled() const = 0;
   // The shard's state in the engine was replaced by that at `index`, without the protocol's

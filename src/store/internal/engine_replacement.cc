@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "kv/marks.h"
 #include "store/internal/checkpointer.h"
+#include "store/internal/rollback.h"
 #include "store/internal/snapshot_bounds.h"
 
 #include <algorithm>
@@ -13,11 +14,15 @@
 namespace ostraka::store {
 namespace {
 
-// If a shard is lost for good, its neighbours are still not fetched over and over.
-constexpr std::uint32_t kRoundsPatienceMax = 300;
-
 std::string export_folder(const Context& context) {
   return context.options().snapshot_folder + "/kept";
+}
+
+// A state that is damaged in the engine does not count: the export finds that shard unreadable.
+bool differs_from_engine(Context& context, model::ShardId shard) {
+  const base::Result<bool> is_same =
+      engine_holds(context, shard, context.find(shard)->state_machine());
+  return is_same.has_value() ? !*is_same : is_same.error().code != base::ErrorCode::corruption;
 }
 
 std::optional<model::KeyspaceId> keyspace_of(Context& context, model::ShardId shard) {
@@ -100,6 +105,7 @@ void EngineReplacement::add(model::ShardId shard, Snapshot snapshot) {
     }
   }
   snapshots_.emplace(shard, std::move(snapshot));
+  absorbers_.on_snapshot(shard);
   attempt();
 }
 
@@ -139,15 +145,31 @@ void EngineReplacement::drop(model::ShardId shard) {
   }
 }
 
-// An absorbed shard has no keys any more, and no leader to send a snapshot.
+// An absorbed shard has no keys any more, and no leader to send a snapshot. A child whose split was
+// rolled back has none either, and its snapshot is refused while its parent's state covers it.
 std::vector<model::ShardId> EngineReplacement::missing() const {
   std::vector<model::ShardId> shards;
   std::ranges::copy_if(unreadable_, std::back_inserter(shards), [this](model::ShardId shard) {
     replica::Replica* replica = context_.find(shard);
     return replica != nullptr && !is_absorbed(replica->state_machine()) &&
-           !snapshots_.contains(shard);
+           !replica->applied().is_none() && !snapshots_.contains(shard);
   });
   return shards;
+}
+
+std::set<model::ShardId> EngineReplacement::same_keyspaces(
+    const std::vector<model::ShardId>& shards) {
+  std::set<std::optional<model::KeyspaceId>> keyspaces;
+  for (const model::ShardId shard : shards) {
+    keyspaces.insert(keyspace_of(context_, shard));
+  }
+  std::set<model::ShardId> found;
+  for (const model::ShardId shard : context_.shards()) {
+    if (keyspaces.contains(keyspace_of(context_, shard))) {
+      found.insert(shard);
+    }
+  }
+  return found;
 }
 
 std::vector<model::ShardId> EngineReplacement::shards_to_fetch() {
@@ -155,20 +177,9 @@ std::vector<model::ShardId> EngineReplacement::shards_to_fetch() {
   if (shards.empty()) {
     return snapshots_.empty() ? context_.shards() : shards;
   }
-  if (++rounds_waited_ < rounds_patience_) {
-    return shards;
-  }
-  // A missing shard may have been merged, and its keys now come with another of its keyspace.
-  rounds_waited_ = 0;
-  rounds_patience_ = std::min(2 * rounds_patience_, kRoundsPatienceMax);
-  std::set<std::optional<model::KeyspaceId>> keyspaces;
-  for (const model::ShardId shard : shards) {
-    keyspaces.insert(keyspace_of(context_, shard));
-  }
-  shards = context_.shards();
-  std::erase_if(shards,
-                [&](auto shard) { return !keyspaces.contains(keyspace_of(context_, shard)); });
-  return shards;
+  std::set<model::ShardId> wanted = absorbers_.next_round(same_keyspaces(shards));
+  wanted.insert(shards.begin(), shards.end());
+  return {wanted.begin(), wanted.end()};
 }
 
 bool EngineReplacement::must_keep_guest_rows() const {
@@ -187,21 +198,25 @@ bool EngineReplacement::is_ready() {
          !must_keep_guest_rows();
 }
 
-void EngineReplacement::attempt() {
-  if (is_running_ || !is_ready()) {
-    return;
-  }
-  // A replica that met damage has gone back to its state in the engine. If that undid a merge, the
-  // right shard still believes that it has no keys, and they would not be exported.
+// The export reads the engine, but takes the key ranges from the replicas, and those may differ:
+// the engine has refused a split, a failed apply has undone a merge, or a replayed split has
+// recreated a child that is not loaded yet. The export would then leave out keys.
+void EngineReplacement::align_with_engine() {
   for (const model::ShardId shard : context_.shards()) {
     context_.find(shard)->write_out();
   }
   for (const model::ShardId shard : context_.shards()) {
-    replica::Replica& replica = *context_.find(shard);
-    if (is_absorbed(replica.state_machine()) && !replica.reload_state()) {
+    if (differs_from_engine(context_, shard) && !context_.find(shard)->reload_state()) {
       context_.checkpoints().reload();  // tries again until the engine answers
     }
   }
+}
+
+void EngineReplacement::attempt() {
+  if (is_running_ || !is_ready()) {
+    return;
+  }
+  align_with_engine();
   if (!is_ready()) {
     return;
   }
@@ -232,6 +247,9 @@ base::Result<std::shared_ptr<EngineReplacement::Export>> EngineReplacement::plan
     if (!snapshots_.contains(shard)) {
       replica::Replica& replica = *context_.find(shard);
       const model::LogIndex index = replica.write_out();
+      if (differs_from_engine(context_, shard)) {
+        return base::fail(base::ErrorCode::busy, "a replica differs from its state in the engine");
+      }
       work->shards.emplace(shard, Export::Shard{index, replica.state_machine().ranges()});
     }
   }
@@ -296,7 +314,7 @@ void EngineReplacement::end_attempt(const base::Status& status) {
 void EngineReplacement::on_replaced(const Export& exported) {
   unreadable_.clear();
   are_guest_rows_unreadable_ = false;
-  rounds_patience_ = kRoundsPatienceMin;
+  absorbers_ = {};
   for (const auto& [shard, kept] : exported.shards) {
     context_.checkpoints().on_kept(shard, kept.index);
   }

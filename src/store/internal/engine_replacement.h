@@ -10,10 +10,10 @@
 #include "model/directory.h"
 #include "model/ids.h"
 #include "protocol/core/message.h"
+#include "store/internal/absorber_search.h"
 #include "store/internal/context.h"
 #include "store/internal/staged_snapshot.h"
 
-#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -51,14 +51,15 @@ class EngineReplacement {
 
  private:
   struct Export;
-  static constexpr std::uint32_t kRoundsPatienceMin = 2;
 
   [[nodiscard]] bool is_usable(model::ShardId shard, const Snapshot& snapshot) const;
   [[nodiscard]] bool must_keep_guest_rows() const;
   [[nodiscard]] bool is_ready();
+  void align_with_engine();
   void drop_unusable();
   void drop(model::ShardId shard);
   [[nodiscard]] std::vector<model::ShardId> missing() const;
+  [[nodiscard]] std::set<model::ShardId> same_keyspaces(const std::vector<model::ShardId>& shards);
   [[nodiscard]] base::Result<std::shared_ptr<Export>> plan_export();
   void on_exported(const std::shared_ptr<Export>& exported);
   void on_replaced(const Export& exported);
@@ -69,8 +70,7 @@ class EngineReplacement {
   std::map<model::ShardId, Snapshot> snapshots_;
   std::set<model::ShardId> unreadable_;  // as found by the attempts so far
   bool are_guest_rows_unreadable_ = false;
-  std::uint32_t rounds_waited_ = 0;  // for missing snapshots
-  std::uint32_t rounds_patience_ = kRoundsPatienceMin;
+  AbsorberSearch absorbers_;
   bool is_running_ = false;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

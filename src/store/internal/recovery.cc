@@ -234,10 +234,6 @@ base::Status begin_founded(kv::StateMachine& state, Recovery& recovery) {
     Nobody nobody;
     OSTRAKA_TRY(state.apply({unapplied.begin(), rest}, nobody));
     unapplied.erase(unapplied.begin(), rest);
-    // A failed apply reloads the state from the engine. Without its bounds there, the replica would
-    // not be seen by a neighbour's snapshot that covers its keys, and would replay its log over it.
-    // An engine that refuses writes now gets the bounds with the next write.
-    static_cast<void>(state.write_out());
   }
   recovered.applied = std::max(recovered.applied, kFoundedAt);
   recovered.snapshot = {kFoundedAt, recovered.entries[kFoundedAt.value() - 1].term,

@@ -3,6 +3,7 @@
 #include "replica/founding.h"
 #include "store/internal/checkpointer.h"
 #include "store/internal/repair.h"
+#include "store/internal/snapshot_bounds.h"
 
 #include <algorithm>
 #include <iterator>
@@ -17,14 +18,16 @@ constexpr base::Duration kSnapshotRequestRetry = base::Duration::seconds(2);
 
 }  // namespace
 
-bool engine_holds(Context& context, model::ShardId shard, const kv::StateMachine& state) {
+base::Result<bool> engine_holds(Context& context, model::ShardId shard,
+                                const kv::StateMachine& state) {
   kv::StateMachineOptions options;
   options.learns_bounds = shard != model::kHomeShard;
   options.cache_bytes = 0;
   options.version_known = std::max(options.version_known, state.cluster_version());
   kv::StateMachine stored(shard, context.environment().engine, context.options().sessions, options);
-  return stored.load().has_value() && stored.applied() == state.applied() &&
-         stored.bounds() == state.bounds();
+  OSTRAKA_TRY(stored.load());
+  return stored.applied() == state.applied() && stored.bounds() == state.bounds() &&
+         stored.freeze() == state.freeze();
 }
 
 Rollback::Rollback(Context& context, Delete delete_now)
@@ -34,9 +37,30 @@ Rollback::Rollback(Context& context, Delete delete_now)
 
 Rollback::~Rollback() { *alive_ = false; }
 
-void Rollback::note_change(model::ShardId shard, model::ShardId other, model::LogIndex index) {
+void Rollback::note_split(model::ShardId parent, model::ShardId child, model::LogIndex index) {
+  note_change({.shard = parent, .other = child, .index = index, .is_split = true});
+}
+
+void Rollback::note_merge(model::ShardId left, model::ShardId right, model::LogIndex index) {
+  note_change({.shard = left, .other = right, .index = index, .is_split = false});
+}
+
+void Rollback::note_change(const Change& change) {
   drop_durable_changes();
-  changes_.insert({shard, other, index});
+  changes_.insert(change);
+}
+
+// The right shard of a merge that was undone has its keys again. If it still counted as absorbed,
+// another shard's snapshot could take them over, and the replayed merge would overwrite that shard.
+void Rollback::on_apply_undone(model::ShardId shard) {
+  for (const Change& change : std::set(changes_)) {
+    replica::Replica* const right = context_.find(change.other);
+    if (change.shard == shard && !change.is_split && right != nullptr &&
+        context_.find(shard)->applied() < change.index && is_absorbed(right->state_machine()) &&
+        !right->reload_state()) {
+      context_.checkpoints().reload();  // tries again until the engine answers
+    }
+  }
 }
 
 void Rollback::on_closed(model::ShardId shard) {
@@ -50,14 +74,24 @@ void Rollback::drop_durable_changes() {
   });
 }
 
-// A damaged or diverged replica cannot replay a change that was undone. Its repair would wait for a
-// snapshot that a replica outside its group never gets, and the deletion would wait for the repair.
+// The change was undone, and its replica is damaged, diverged or without state, or the right shard
+// of the merge is gone.
+bool Rollback::cannot_replay(const Change& change) const {
+  const bool lacks_right =
+      !change.is_split && (context_.find(change.other) == nullptr || wants_snapshot(change.other));
+  return context_.checkpoints().is_loaded() &&
+         context_.find(change.shard)->applied() < change.index &&
+         (context_.is_damaged() || context_.is_diverged(change.shard) ||
+          wants_snapshot(change.shard) || lacks_right);
+}
+
+// A deletion does not wait for a change that cannot be replayed: the repair would wait for a
+// snapshot that a replica outside its group never gets. A child's deletion always waits, because
+// its parent may recover and replay the split, which would recreate a voter without its log.
 bool Rollback::is_in_change(model::ShardId shard) const {
   return std::ranges::any_of(changes_, [&](const Change& change) {
-    const bool is_stuck = context_.checkpoints().is_loaded() &&
-                          (context_.is_damaged() || context_.is_diverged(change.shard));
-    return (change.shard == shard || change.other == shard) &&
-           !(is_stuck && context_.find(change.shard)->applied() < change.index);
+    const bool is_child = change.is_split && change.other == shard;
+    return is_child || ((change.shard == shard || change.other == shard) && !cannot_replay(change));
   });
 }
 

@@ -23,9 +23,9 @@
 
 namespace ostraka::store {
 
-// Whether the engine itself, read afresh, holds the applied index and bounds that `state` has.
-[[nodiscard]] bool engine_holds(Context& context, model::ShardId shard,
-                                const kv::StateMachine& state);
+// Whether the engine itself, read afresh, has the applied index, bounds and freeze of `state`.
+[[nodiscard]] base::Result<bool> engine_holds(Context& context, model::ShardId shard,
+                                              const kv::StateMachine& state);
 
 class Rollback {
  public:
@@ -35,8 +35,11 @@ class Rollback {
   ~Rollback();
   void stop() { timer_.reset(); }
 
-  // The entry `index` of `shard` has split `other` off or has absorbed it.
-  void note_change(model::ShardId shard, model::ShardId other, model::LogIndex index);
+  // `index`: the entry in the log of the first shard.
+  void note_split(model::ShardId parent, model::ShardId child, model::LogIndex index);
+  void note_merge(model::ShardId left, model::ShardId right, model::LogIndex index);
+  // A failed apply has taken the replica back to its state in the engine.
+  void on_apply_undone(model::ShardId shard);
   void on_closed(model::ShardId shard);
 
   // Every replica loads its state again and replays its log. False: try again later.
@@ -58,10 +61,13 @@ class Rollback {
     model::ShardId shard;
     model::ShardId other;
     model::LogIndex index;
+    bool is_split = false;
     friend auto operator<=>(const Change&, const Change&) = default;
   };
 
+  void note_change(const Change& change);
   void drop_durable_changes();
+  [[nodiscard]] bool cannot_replay(const Change& change) const;
   [[nodiscard]] bool is_in_change(model::ShardId shard) const;
   void look_after(base::Duration delay);
   void look();

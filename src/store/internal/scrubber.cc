@@ -64,8 +64,11 @@ bool Scrubber::read_log() {
     const replica::Replica* replica = context_.find(shard);  // null: deleted since the pass began
     const protocol::ProtocolStatus now =
         replica == nullptr ? protocol::ProtocolStatus() : replica->protocol().status();
+    if (next_entry_.is_none()) {
+      last_entry_ = now.durable_index;
+    }
     const model::LogIndex first = std::max(next_entry_, now.first_index);
-    if (replica != nullptr && first <= now.durable_index) {
+    if (replica != nullptr && first <= std::min(last_entry_, now.durable_index)) {
       next_entry_ = first;
       context_.environment().log.read(
           shard, first, now.durable_index.next(), context_.options().scrub_bytes_per_second,

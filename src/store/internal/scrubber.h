@@ -42,6 +42,8 @@ class Scrubber {
   // Of this pass: the logs that are not read to their end, and where the last of them goes on.
   std::vector<model::ShardId> logs_;
   model::LogIndex next_entry_;
+  // Its end when the reading began. Following a log that grows would never reach the engine.
+  model::LogIndex last_entry_;
   port::EnginePosition next_key_;
   bool in_pass_ = false;
   base::Instant pass_began_;

@@ -79,7 +79,7 @@ Replaced replaced_by(Context& context, model::ShardId shard, const model::ShardB
 bool may_replace(Context& context, model::ShardId shard, const model::ShardBounds& incoming) {
   const auto is_of_the_past = [&](model::ShardId other) {
     const model::ShardBounds& theirs = *context.find(other)->state_machine().bounds();
-    return theirs.epoch < incoming.epoch && theirs.lower > incoming.lower;
+    return theirs.epoch < incoming.epoch && theirs.lower >= incoming.lower;
   };
   // A child that is not open is not among those. A damaged engine needs its snapshot first.
   if (context.awaits_child() && !context.is_damaged()) {

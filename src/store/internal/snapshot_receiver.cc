@@ -126,6 +126,12 @@ bool SnapshotReceiver::may_install(const Incoming& incoming) const {
     return other.state == Incoming::State::installing && other.bounds.has_value() &&
            (overlap(*other.bounds, *incoming.bounds) || !other.work->merged.empty());
   };
+  // A replica that is being deleted is closed, so may_replace() does not see it. Its deletion is
+  // repeated after a rollback, and would erase the keys that this snapshot has taken over.
+  if (incoming.bounds.has_value() && context_.is_erasing_replicas() &&
+      context_.find(incoming.shard)->state_machine().bounds() != incoming.bounds) {
+    return false;
+  }
   return !incoming.bounds.has_value() || (!context_.rollback().blocks_snapshot(incoming.shard) &&
                                           may_replace(context_, incoming.shard, *incoming.bounds) &&
                                           std::ranges::none_of(incoming_, is_in_the_way));

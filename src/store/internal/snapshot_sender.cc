@@ -231,7 +231,7 @@ void SnapshotSender::start(const Wanted& wanted) {
       state.configuration() == nullptr ||
       (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
       (state.bounds().has_value() && !has(*members, wanted.request.to)) ||
-      !engine_holds(context_, wanted.shard, state)) {
+      !engine_holds(context_, wanted.shard, state).value_or(false)) {
     if (!wanted.repairs) {
       replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
     }

@@ -101,7 +101,7 @@ std::vector<model::ShardId> Store::Impl::stored_pieces() {
 }
 
 void Store::Impl::on_split(model::ShardId shard, model::ShardId child) {
-  rollback_.note_change(shard, child, find(shard)->applied().next());
+  rollback_.note_split(shard, child, find(shard)->applied().next());
   expect_child(shard, child);
 }
 
@@ -198,7 +198,7 @@ void Store::Impl::on_absorbed(model::ShardId shard, model::ShardId right) {
     merged_timer_->arm(environment_.executor.now() + kMergesTogether);
   }
   unkept_[shard] = find(shard)->applied().next();
-  rollback_.note_change(shard, right, unkept_[shard]);
+  rollback_.note_merge(shard, right, unkept_[shard]);
   if (listener_ != nullptr) {
     listener_->on_merge(shard, right);
   }
@@ -339,7 +339,7 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
     wake_queue_.add(shard, {});
   }
   for (const model::ShardId child : children) {
-    rollback_.note_change(shard, child, opened.applied());
+    rollback_.note_split(shard, child, opened.applied());
     expect_child(shard, child);
   }
   return {};

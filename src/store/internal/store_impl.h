@@ -93,6 +93,7 @@ class Store::Impl final : public Context, public replica::Host {
   }
   void on_log_damage(const base::Error& damage) override;
   [[nodiscard]] EngineReplacement& engine_replacement() override { return repair_.replacement(); }
+  [[nodiscard]] bool is_erasing_replicas() const override { return deletions_.any(); }
   [[nodiscard]] bool is_engine_settled() const override {
     return !receiver_.is_ingesting() && !deletions_.any();
   }
@@ -130,6 +131,7 @@ class Store::Impl final : public Context, public replica::Host {
   [[nodiscard]] base::Status prepare_absorb(model::ShardId shard, model::ShardId right,
                                             model::LogIndex frozen_at) override;
   void on_absorbed(model::ShardId shard, model::ShardId right) override;
+  void on_apply_undone(model::ShardId shard) override { rollback_.on_apply_undone(shard); }
   void on_damaged(model::ShardId shard, const base::Error& error) override;
   void on_fitness(model::ShardId shard, const replica::Fitness& fitness) override;
   [[nodiscard]] model::ClusterVersion version_due(model::ShardId shard) const override {
