@@ -1,6 +1,7 @@
 #include "backup/plan.h"
 
 #include "codec/position.h"
+#include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
 
@@ -81,7 +82,7 @@ std::string lack_of(const Restored& restored, const Manifest& point, const Wish&
                        name_of(*restored.keyspace));
   }
   // Not even the time of the point: it has later writes as well.
-  if (is_leaderless(part->keyspace) && wish.at_ms.has_value()) {
+  if (!model::descriptor_of(part->keyspace.replication).has_timestamps && wish.at_ms.has_value()) {
     return fmt::format("\n  {}: it is leaderless, and as of no time; it comes back without --at",
                        name_of(part->keyspace));
   }

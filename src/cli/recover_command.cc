@@ -1,6 +1,7 @@
 // recover: a cluster whose majority is gone for good goes on from one stopped member.
 #include "cli/commands.h"
 #include "model/appointment.h"
+#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 #include "protocol/engines/engines.h"
 #include "server/recover.h"
@@ -42,7 +43,7 @@ std::string others_of(const node::SurvivorReport& report) {
 }
 
 void print_keyspace(const node::KeyspaceSurvey& keyspace, bool contributes) {
-  const bool is_leaderless = keyspace.replication.kind == model::ReplicationKind::leaderless;
+  const bool is_leaderless = !model::descriptor_of(keyspace.replication).has_shards;
   const char* parts = is_leaderless ? "partitions" : "shards";
   fmt::print(
       "keyspace '{}' (database {}, {}): {} of {} {} are here{}\n", keyspace.name, keyspace.database,

@@ -2,6 +2,7 @@
 
 #include "codec/configuration.h"
 #include "codec/directory_changes.h"
+#include "model/replication_descriptor.h"
 
 #include <algorithm>
 #include <limits>
@@ -235,7 +236,8 @@ void read_appointment(base::Reader& in, model::Appointment& appointment) {
     const model::Term epoch(in.varint());
     appointment.ends.push_back({epoch, model::LogIndex(in.varint())});
   }
-  if (!model::is_appointed(appointment.rules) || !names_voters(appointment)) {
+  if (!model::descriptor_of(appointment.rules).has_external_configuration ||
+      !names_voters(appointment)) {
     in.mark_bad();
   }
 }

@@ -16,15 +16,9 @@ namespace ostraka::model {
 // Added to the identifier of such a shard: whoever opens a copy knows its engine by that alone.
 inline constexpr ShardId kAppointedFirst{1'000'000'000};
 
-[[nodiscard]] constexpr bool is_appointed(ShardId shard) { return shard >= kAppointedFirst; }
-
 // As Directory::next_shard counts it.
 [[nodiscard]] constexpr ShardId without_kind(ShardId shard) {
-  return is_appointed(shard) ? ShardId(shard.value() - kAppointedFirst.value()) : shard;
-}
-
-[[nodiscard]] constexpr bool is_appointed(const Replication& rules) {
-  return rules.kind == ReplicationKind::primary_backup || rules.kind == ReplicationKind::chain;
+  return shard >= kAppointedFirst ? ShardId(shard.value() - kAppointedFirst.value()) : shard;
 }
 
 [[nodiscard]] constexpr bool has_mode(const Replication& rules, BackupMode mode) {

@@ -128,7 +128,7 @@ struct ShardRecord {
   // Its left neighbour has its keys. It is not routed to, not begun and not deleted: for a while
   // its copies answer what is sent again, and give the keys to copies of the neighbour that lag.
   bool merged = false;
-  // Of a shard that is_appointed(), and only of such: changed by its own copies alone.
+  // Only for a shard with an external configuration. Only its own replicas change it.
   SharedAppointment appointment = {};
   LostWrites lost = {};  // the last time
   friend bool operator==(const ShardRecord&, const ShardRecord&) = default;

@@ -1,5 +1,6 @@
 #include "router/cluster_router.h"
 
+#include "model/replication_descriptor.h"
 #include "router/internal/cluster_session.h"
 #include "router/internal/coordinator.h"
 #include "router/internal/frames.h"
@@ -56,7 +57,7 @@ bool ClusterRouter::Impl::on_request(model::NodeId from, model::ShardId shard,
   // So does one whose copy here may be read by others, or be the tail of a chain.
   const bool is_for_copy = !body.empty() &&
                            (body.front() == static_cast<char>(RequestKind::bounded_reads) ||
-                            model::is_appointed(shard)) &&
+                            model::descriptor_of(shard).routes_to_followers) &&
                            others.find(shard) == nullptr && others.is_known(shard);
   NodeRouter* router =
       led_here.contains(shard) || is_for_copy ? &others.at(shard) : others.find(shard);
@@ -179,7 +180,7 @@ std::optional<Database> ClusterRouter::database(std::uint32_t number) const {
       phase == CutPhase::filling || phase == CutPhase::taking_over
           ? Router::database(number)
           : Database{.keyspace = record->id, .partition = record->partition};
-  if (record != nullptr && record->replication.kind == model::ReplicationKind::leaderless) {
+  if (record != nullptr && !model::descriptor_of(record->replication).has_shards) {
     return Database{.keyspace = record->id, .partition = model::Partition::ring};
   }
   if (found.has_value()) {

@@ -1,5 +1,6 @@
 #include "sim/observer.h"
 
+#include "model/replication_descriptor.h"
 #include "protocol/appointed/probe.h"
 
 #include <deque>
@@ -297,7 +298,7 @@ class ObservedProtocol final : public protocol::Protocol {
 
 const protocol::EngineProbe& Observer::engine_of(model::ShardId shard) const {
   static const protocol::EngineProbe kAppointed = protocol::appointed::probe();
-  return model::is_appointed(shard) ? kAppointed : engine_;
+  return model::descriptor_of(shard).uses_consensus_engine ? engine_ : kAppointed;
 }
 
 Observer::Group& Observer::group(model::ShardId shard) {

@@ -2,6 +2,7 @@
 
 #include "codec/position.h"
 #include "codec/transaction.h"
+#include "model/replication_descriptor.h"
 #include "sim/world.h"
 
 #include <fmt/format.h>
@@ -48,7 +49,7 @@ std::optional<std::string> Pieces::look(const Observer::Piece& moved,
   if (!copy.has_value()) {
     return std::nullopt;
   }
-  if (model::is_appointed(moved.shard)) {
+  if (model::descriptor_of(moved.shard).has_external_configuration) {
     mark_appointed(moved, clocks);
   }
   if (copy->serves && are_voters_fixed_) {

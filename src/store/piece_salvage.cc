@@ -1,5 +1,6 @@
 #include "store/piece_salvage.h"
 
+#include "model/replication_descriptor.h"
 #include "store/internal/log_rest.h"
 #include "store/internal/recovery.h"
 #include "store/internal/salvage_entries.h"
@@ -59,7 +60,7 @@ base::Status PieceSalvage::take_log(model::ShardId shard, const kv::AppliedState
     piece.waiting_log = std::move(log);
     return {};
   }
-  const bool keeps_slots = keeps_slots_ && !model::is_appointed(shard);
+  const bool keeps_slots = keeps_slots_ && model::descriptor_of(shard).uses_consensus_engine;
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), nullptr, keeps_slots));
   piece.unapplied = std::move(recovery.unapplied);
   return {};

@@ -2,6 +2,7 @@
 
 #include "cli/internal/admin_client.h"
 #include "cli/internal/http_client.h"
+#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 
 #include <fmt/format.h>
@@ -48,7 +49,7 @@ nlohmann::ordered_json definition_of(const backup::Restored& restored) {
   nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
                               {"replicas", keyspace.replicas},
                               {"spread", keyspace.spread}};
-  if (keyspace.replication.kind != model::ReplicationKind::leaderless) {
+  if (model::descriptor_of(keyspace.replication).has_shards) {
     add_shard_fields(restored, body);
   }
   if (keyspace.replication.kind != model::ReplicationKind::consensus) {

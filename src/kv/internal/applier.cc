@@ -9,7 +9,7 @@
 #include "kv/internal/merge.h"
 #include "kv/internal/split.h"
 #include "kv/internal/state_hash.h"
-#include "model/appointment.h"
+#include "model/replication_descriptor.h"
 
 #include <algorithm>
 #include <memory>
@@ -318,8 +318,8 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
                                        codec::EntryReader& reader, model::LogIndex index) {
   // What its owner has had answers for and is not here was lost in a takeover, and never comes.
   if (header.first_serial.value() > head.last + 1 &&
-      (state_.options.bridges_gaps ||
-       (model::is_appointed(state_.shard) && header.first_serial <= header.acknowledged.next()))) {
+      (state_.options.bridges_gaps || (model::descriptor_of(state_.shard).may_acknowledge_early &&
+                                       header.first_serial <= header.acknowledged.next()))) {
     head.last = header.first_serial.value() - 1;
     head.floor = head.last;  // no replies are known there
   }

@@ -1,6 +1,7 @@
 #include "node/internal/adoption.h"
 
 #include "model/cluster_version.h"
+#include "model/replication_descriptor.h"
 #include "store/piece_salvage.h"
 
 #include <fmt/format.h>
@@ -38,7 +39,7 @@ bool can_adopt(const model::Directory& directory, const SalvagedReplica& replica
     has_record = has_record || record.id == replica.shard;
   }
   // The successor of an appointed shard takes its replication rules from the old record.
-  return model::is_appointed(replica.shard) ? has_record : has_range;
+  return model::descriptor_of(replica.shard).has_external_configuration ? has_record : has_range;
 }
 
 model::ShardId take_shard_id(model::Directory& directory) {

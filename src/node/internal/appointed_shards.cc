@@ -1,5 +1,6 @@
 #include "node/internal/appointed_shards.h"
 
+#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 #include "protocol/core/membership.h"
 
@@ -61,7 +62,8 @@ bool is_member_of(const model::ShardRecord& shard, model::NodeId node) {
 }
 
 base::Status check_stays_whole(const model::KeyspaceRecord& keyspace) {
-  if (!model::is_appointed(keyspace.replication) ||
+  const model::ReplicationDescriptor kind = model::descriptor_of(keyspace.replication);
+  if (!kind.has_shards || kind.can_split_and_merge ||
       (keyspace.split_bytes == 0 && keyspace.split_ops == 0)) {
     return {};
   }

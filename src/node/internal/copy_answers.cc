@@ -1,6 +1,6 @@
 #include "node/internal/copy_answers.h"
 
-#include "model/appointment.h"
+#include "model/replication_descriptor.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
 #include "protocol/core/membership.h"
@@ -93,7 +93,7 @@ void CopyAnswers::succeed_here(std::uint64_t shard, std::uint64_t successor, OnR
   }
   // A backup that does not count follows its last primary for ever.
   if (replica != nullptr && knows_live_leader(*replica, self_) &&
-      !model::is_appointed(model::ShardId(shard))) {
+      model::descriptor_of(model::ShardId(shard)).uses_consensus_engine) {
     // Others came back. They give their copies up as soon as they read the directory.
     on_reply(base::fail(base::ErrorCode::busy, "the old group has a leader"));
     return;

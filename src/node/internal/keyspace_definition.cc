@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/past.h"
 #include "codec/position.h"
+#include "model/replication_descriptor.h"
 #include "node/cluster.h"
 #include "node/internal/appointed_shards.h"
 #include "node/internal/definition_fields.h"
@@ -232,12 +233,12 @@ base::Result<KeyspaceDefinition> parse_keyspace(base::ByteView text, std::size_t
   }
   record.partition = partition == "range" ? model::Partition::range : model::Partition::slots;
   record.spread = {"zone"};
-  if (model::is_appointed(record.replication)) {
+  if (!model::descriptor_of(record.replication).can_split_and_merge) {
     record.split_bytes = 0;
     record.split_ops = 0;
   }
   OSTRAKA_TRY(read_policy(json, record));
-  if (record.replication.kind == model::ReplicationKind::leaderless) {
+  if (!model::descriptor_of(record.replication).has_shards) {
     record.split_bytes = 0;
     record.split_ops = 0;
     return definition;
@@ -279,7 +280,7 @@ base::Status settle_pipeline_order(model::KeyspaceRecord& record, model::Cluster
   using model::PipelineOrder;
   const bool can_be_stored = version >= model::kClusterVersionPipelineOrder;
   if (is_new && can_be_stored && record.pipeline_order == PipelineOrder::implied &&
-      record.replication.kind != model::ReplicationKind::leaderless) {
+      model::descriptor_of(record.replication).has_shards) {
     record.pipeline_order = PipelineOrder::connection;
   }
   if (record.pipeline_order == model::implied_pipeline_order(record.database)) {
@@ -309,7 +310,7 @@ NewKeyspace add_keyspace(model::Directory& directory, const KeyspaceDefinition& 
                     .upper = i == definition.cuts.size() ? std::string() : definition.cuts[i]};
     shard.founders = founders[i];
     shard.holders = founders[i];
-    if (model::is_appointed(added.record.replication)) {
+    if (model::descriptor_of(added.record.replication).has_external_configuration) {
       appoint_founders(added.record.replication, shard);
     }
     added.shards.push_back(std::move(shard));

@@ -1,5 +1,6 @@
 #include "node/internal/keyspace_requests.h"
 
+#include "model/replication_descriptor.h"
 #include "node/cluster.h"
 #include "node/internal/appointed_shards.h"
 #include "node/internal/json_text.h"
@@ -170,7 +171,7 @@ void KeyspaceRequests::create(const std::string& body, ReadDirectory now, OnRepl
       return;
     }
   }
-  if (definition->record.replication.kind == model::ReplicationKind::leaderless) {
+  if (!model::descriptor_of(definition->record.replication).has_shards) {
     create_on_ring(definition->record, std::move(now), std::move(on_reply));
     return;
   }

@@ -3,6 +3,7 @@
 #include "codec/gate.h"
 #include "codec/position.h"
 #include "leaderless/layout.h"
+#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 #include "node/internal/appointed_shards.h"
 #include "node/internal/keyspace_definition.h"
@@ -120,9 +121,8 @@ const char* text_of(model::Partition partition) {
 }
 
 const char* partition_text(const model::KeyspaceRecord& keyspace) {
-  return keyspace.replication.kind == model::ReplicationKind::leaderless
-             ? "ring"
-             : text_of(keyspace.partition);
+  return !model::descriptor_of(keyspace.replication).has_shards ? "ring"
+                                                                : text_of(keyspace.partition);
 }
 
 std::string range_text(const model::ShardBounds& bounds) {
@@ -189,7 +189,7 @@ std::vector<std::string> troubles_of(const placement::ShardPicture& shard,
   };
   if (shard.leader.is_none()) {
     troubles.push_back("no leader" + (silent.empty() ? "" : ": " + do_not(silent)));
-    if (silent.size() > voters / 2 && !model::is_appointed(shard.id)) {
+    if (silent.size() > voters / 2 && model::descriptor_of(shard.id).needs_majority) {
       troubles.back() += "; start them, or see 'ostraka shard recover'";
     }
     return troubles;

@@ -1,5 +1,6 @@
 #include "node/internal/replication_definition.h"
 
+#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 #include "node/internal/definition_fields.h"
 
@@ -68,7 +69,7 @@ base::Status check_fields_of(ReplicationKind kind, const Json& json) {
     }
   }
   for (const char* field : kFieldsOfShards) {
-    if (kind == ReplicationKind::leaderless && json.contains(field)) {
+    if (!model::descriptor_of(kind).has_shards && json.contains(field)) {
       return wrong_field(fmt::format(
           "'{}' is not for a leaderless keyspace: its keys lie on a ring, without shards, leaders "
           "or a log",
@@ -85,7 +86,7 @@ base::Status read_copies_wanted(const Json& json, model::KeyspaceRecord& record)
   OSTRAKA_ASSIGN(
       const std::uint64_t replicas,
       number_field(json, "replicas", record.replicas, needs_second ? 2 : 1, kKeyspaceCopiesMax));
-  if (kind == ReplicationKind::consensus && replicas % 2 == 0) {
+  if (model::descriptor_of(kind).needs_majority && replicas % 2 == 0) {
     return wrong_field(
         "'replicas' must be 1, 3 or 5: an even number bears no more losses than one less");
   }

@@ -1,5 +1,7 @@
 #include "node/internal/replication_promises.h"
 
+#include "model/replication_descriptor.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -158,7 +160,7 @@ Promises promises_of(const model::KeyspaceRecord& keyspace, int voters) {
   model::KeyspaceRecord as_it_is = keyspace;
   as_it_is.replicas = static_cast<std::uint8_t>(voters);
   // A lone copy is the same under every kind with a log.
-  const bool has_log = keyspace.replication.kind != model::ReplicationKind::leaderless;
+  const bool has_log = model::descriptor_of(keyspace.replication).has_shards;
   Promises promises = has_log && voters <= 1 ? promises_of_consensus(1) : promises_of(as_it_is);
   promises.write += fmt::format(" ({} wanted)", keyspace.replicas);
   return promises;

@@ -2,6 +2,7 @@
 
 #include "model/appointment.h"
 #include "model/cluster_version.h"
+#include "model/replication_descriptor.h"
 #include "node/internal/admin.h"
 #include "node/internal/json_fields.h"
 #include "node/internal/json_text.h"
@@ -259,7 +260,7 @@ bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& ch
                  successor = record.successor](const base::Result<std::string>& answered) {
       if (!alive.expired() && !answered.has_value()) {
         asked_[successor] = parts_.executor.now() + base::Duration::seconds(1);
-      } else if (!alive.expired() && model::is_appointed(successor)) {
+      } else if (!alive.expired() && model::descriptor_of(successor).has_external_configuration) {
         born_.insert(successor);
       }
     };

@@ -1,5 +1,6 @@
 // The requests about single shards.
 #include "codec/position.h"
+#include "model/replication_descriptor.h"
 #include "node/internal/appointed_shards.h"
 #include "node/internal/definition_fields.h"
 #include "node/internal/json_fields.h"
@@ -179,7 +180,7 @@ void KeyspaceRequests::merge(const std::string& body, ReadDirectory now, OnReply
     on_reply(std::unexpected(right.error()));
     return;
   }
-  if (model::is_appointed(*right)) {
+  if (!model::descriptor_of(*right).can_split_and_merge) {
     on_reply(not_for_appointed(*right, "merged"));
     return;
   }

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "model/appointment.h"
+#include "model/replication_descriptor.h"
 #include "node/internal/shard_report.h"
 #include "node/step_watch.h"
 #include "replica/membership_target.h"
@@ -88,7 +88,7 @@ base::Status check(model::ShardId shard, const model::Configuration& target,
     }
   }
   // A shard that is appointed changes without a majority, and its primary sees to its backups.
-  if (!model::is_appointed(shard) && answering < target.voters.size() / 2 + 1) {
+  if (model::descriptor_of(shard).needs_majority && answering < target.voters.size() / 2 + 1) {
     return base::fail(base::ErrorCode::no_quorum,
                       "the shard would have no majority that answers afterwards");
   }
@@ -222,7 +222,7 @@ std::vector<ShardStep> confirmations_for(store::Store& store, const ShardStep& s
   replica::Replica* replica = store.find(step.shard);
   if (step.kind != ShardStepKind::change_voters || replica == nullptr || !replica->leads() ||
       replica->cluster_version() < model::kClusterVersionMerges ||
-      model::is_appointed(step.shard)) {
+      !model::descriptor_of(step.shard).can_split_and_merge) {
     return all;
   }
   const kv::StateMachine& state = replica->state_machine();

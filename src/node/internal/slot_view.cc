@@ -1,6 +1,7 @@
 #include "node/internal/slot_view.h"
 
 #include "codec/position.h"
+#include "model/replication_descriptor.h"
 #include "node/internal/wildcard_address.h"
 #include "port/address.h"
 
@@ -41,7 +42,7 @@ const model::KeyspaceRecord* SlotView::record() const {
   const auto& keyspaces = parts_.router.map().directory().keyspaces;
   const auto at = std::ranges::find(keyspaces, parts_.keyspace, &model::KeyspaceRecord::name);
   const bool has_slots = at != keyspaces.end() && at->partition == model::Partition::slots &&
-                         at->replication.kind != model::ReplicationKind::leaderless;
+                         model::descriptor_of(at->replication).has_shards;
   return has_slots ? &*at : nullptr;
 }
 

@@ -4,6 +4,7 @@
 #include "codec/operation.h"
 #include "codec/position.h"
 #include "codec/transaction.h"
+#include "model/replication_descriptor.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -145,7 +146,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   void note_key(model::KeyspaceId id, std::optional<base::ByteView> key) {
     wrote_home_ = wrote_home_ || !model::is_partitioned(id);
     const model::KeyspaceRecord* const keyspace = map().keyspace(id);
-    if (keyspace == nullptr || keyspace->replication.kind == model::ReplicationKind::leaderless) {
+    if (keyspace == nullptr || !model::descriptor_of(keyspace->replication).has_shards) {
       return;
     }
     if (key.has_value()) {
@@ -154,7 +155,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
       if (const model::ShardRecord* const shard = map().find(id, position_)) {
         note_shard(*shard);
       }
-    } else if (model::is_appointed(keyspace->replication)) {
+    } else if (model::descriptor_of(keyspace->replication).has_external_configuration) {
       for (const model::ShardRecord& shard : map().shards(id)) {
         note_shard(shard);
       }

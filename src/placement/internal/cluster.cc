@@ -1,5 +1,7 @@
 #include "placement/internal/cluster.h"
 
+#include "model/replication_descriptor.h"
+
 #include <algorithm>
 #include <cmath>
 #include <numeric>
@@ -77,7 +79,7 @@ bool Policy::prefers(const Place& place) const {
 }
 
 std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) {
-  if (model::is_appointed(keyspace.replication)) {
+  if (model::descriptor_of(keyspace.replication).has_external_configuration) {
     return std::min<std::size_t>(count, 5);
   }
   return count >= 5 ? 5 : count >= 3 ? 3 : count > 0;

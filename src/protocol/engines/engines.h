@@ -36,7 +36,7 @@ inline constexpr std::string_view kDefaultEngine = "raft";
 [[nodiscard]] const Engine* find_engine(std::uint8_t number);
 // "raft, multi-paxos, zab", for messages.
 [[nodiscard]] std::string engine_names();
-// Of shards that are model::is_appointed(), whatever the cluster's engine is.
+// For shards with an external configuration, whatever the cluster's engine is.
 [[nodiscard]] std::unique_ptr<Protocol> make_appointed(const ProtocolParts& parts);
 [[nodiscard]] std::uint8_t appointed_heartbeat();
 

@@ -1,5 +1,6 @@
 // The directory of an engine whose leaders are appointed: one register that is changed only over
 // the serial before, and whose news come late.
+#include "model/replication_descriptor.h"
 #include "protocol/testing/cluster.h"
 
 #include <fmt/format.h>
@@ -17,7 +18,7 @@ constexpr std::int64_t kNewsDelayMaxUs = 100'000;
 }  // namespace
 
 void Cluster::found_directory() {
-  if (!model::is_appointed(engine().rules)) {
+  if (!model::descriptor_of(engine().rules).has_external_configuration) {
     return;
   }
   appointments_.push_back(std::make_shared<const model::Appointment>(model::first_appointment(

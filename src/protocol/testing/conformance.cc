@@ -1,7 +1,7 @@
 #include "protocol/testing/conformance.h"
 
 #include "base/result.h"
-#include "model/appointment.h"
+#include "model/replication_descriptor.h"
 #include "protocol/testing/cluster.h"
 #include "protocol/testing/random_run.h"
 
@@ -239,7 +239,7 @@ Verdict deposed_leader(const EngineProbe& engine) {
   stage.commit(4);
   stage.expect(stage.status(old).commit == before, "a leader alone commits");
   // One that is appointed stays what it is until it hears better.
-  if (!model::is_appointed(engine.rules)) {
+  if (!model::descriptor_of(engine.rules).has_external_configuration) {
     stage.until([&] { return stage.status(old).role != Role::leader; },
                 "an isolated leader gives up");
   }

@@ -1,6 +1,7 @@
 #include "protocol/testing/random_run.h"
 
 #include "base/assert.h"
+#include "model/replication_descriptor.h"
 
 #include <fmt/core.h>
 
@@ -15,7 +16,7 @@ ClusterOptions options_of(const EngineProbe& engine, std::uint64_t seed, base::P
   options.engine = &engine;
   options.seed = seed;
   options.voters = 3 + static_cast<std::uint32_t>(prng.below(3));
-  options.voters -= model::is_appointed(engine.rules) ? 1 : 0;
+  options.voters -= model::descriptor_of(engine.rules).has_external_configuration ? 1 : 0;
   options.spares = static_cast<std::uint32_t>(prng.below(3));
   options.drift_per_mille = static_cast<std::uint32_t>(prng.below(11));
   options.loss_per_mille = prng.chance(1, 2) ? static_cast<std::uint32_t>(prng.below(100)) : 0;
@@ -77,7 +78,9 @@ class Driver {
     return leader == 0 || prng_.chance(1, 10) ? any() : leader;
   }
 
-  [[nodiscard]] bool is_appointed() const { return model::is_appointed(options_.engine->rules); }
+  [[nodiscard]] bool is_appointed() const {
+    return model::descriptor_of(options_.engine->rules).has_external_configuration;
+  }
 
   void act() {
     if (is_appointed() && prng_.chance(1, 8)) {

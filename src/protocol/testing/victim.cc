@@ -1,6 +1,7 @@
 #include "protocol/testing/victim.h"
 
 #include "base/assert.h"
+#include "model/replication_descriptor.h"
 #include "protocol/testing/cluster.h"
 
 #include <algorithm>
@@ -45,7 +46,7 @@ Victim::Victim(const EngineProbe& engine, std::uint32_t voters) : engine_(engine
   disk_.base.configuration =
       std::make_shared<const model::Configuration>(make_configuration(ids, {}));
   boot();
-  if (model::is_appointed(engine.rules)) {
+  if (model::descriptor_of(engine.rules).has_external_configuration) {
     appoint(model::first_appointment(engine.rules, disk_.base.configuration->voters));
   }
 }

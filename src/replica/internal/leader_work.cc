@@ -1,6 +1,7 @@
 #include "replica/internal/leader_work.h"
 
 #include "base/planted_bug.h"
+#include "model/replication_descriptor.h"
 #include "replica/internal/common_turn.h"
 
 #include <algorithm>
@@ -143,7 +144,7 @@ model::NodeId LeaderWork::heir(model::LogIndex above) const {
   model::NodeId best;
   model::LogIndex best_match;
   // An appointed heir needs no majority: it may go on without this node, or with another one.
-  if (!model::is_appointed(env_.shard) && !has_space(now.voters, status, above)) {
+  if (model::descriptor_of(env_.shard).needs_majority && !has_space(now.voters, status, above)) {
     return best;
   }
   for (const protocol::PeerStatus& peer : status.peers) {

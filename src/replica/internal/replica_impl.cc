@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "base/planted_bug.h"
 #include "codec/configuration.h"
+#include "model/replication_descriptor.h"
 #include "model/shard.h"
 #include "replica/founding.h"
 #include "replica/internal/appointed_commands.h"
@@ -57,7 +58,7 @@ Replica::Impl::Impl(Parts parts, const Options& options)
   if (parts_.shard == model::kHomeShard) {
     options_.sleep_after.reset();  // all nodes look into it all the time
   }
-  if (model::is_appointed(parts_.shard)) {
+  if (!model::descriptor_of(parts_.shard).can_quiesce) {
     options_.sleep_after.reset();  // the leases of nodes stand on majorities
   }
   durability_.hard_state = parts_.hard_state;
@@ -352,8 +353,8 @@ base::Result<model::LogIndex> Replica::Impl::propose(const base::Buffer& payload
     return base::fail(base::ErrorCode::not_leader, "the replica does not take proposals now");
   }
   proposing_ = {next_request(), &payload, {}, {}};
-  const bool is_guarded = model::is_appointed(parts_.shard) && parts_.protocol->answers_ahead() &&
-                          must_not_be_lost(payload.view());
+  const bool is_guarded = model::descriptor_of(parts_.shard).may_acknowledge_early &&
+                          parts_.protocol->answers_ahead() && must_not_be_lost(payload.view());
   feed(protocol::Propose{proposing_.id, static_cast<std::uint32_t>(payload.size()), is_guarded});
   const Proposing answer = std::exchange(proposing_, {});
   if (answer.failed.has_value()) {

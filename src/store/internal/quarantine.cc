@@ -1,7 +1,7 @@
 #include "store/internal/quarantine.h"
 
 #include "base/assert.h"
-#include "model/appointment.h"
+#include "model/replication_descriptor.h"
 #include "store/internal/checkpointer.h"
 #include "store/internal/repair.h"
 
@@ -48,8 +48,9 @@ base::Result<std::vector<std::string>> list_cases(port::FileSystem& files) {
 // that is alone does not count: its backups are only out of sync and may return.
 bool is_only_member(model::ShardId shard, const replica::Replica& replica, model::NodeId self) {
   const model::Configuration& members = replica.protocol().configuration();
-  return !model::is_appointed(shard) && !members.is_joint() && members.learners.empty() &&
-         members.voters.size() == 1 && members.voters.front().id == self;
+  return !model::descriptor_of(shard).has_external_configuration && !members.is_joint() &&
+         members.learners.empty() && members.voters.size() == 1 &&
+         members.voters.front().id == self;
 }
 
 }  // namespace

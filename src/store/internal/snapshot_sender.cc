@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "codec/configuration.h"
 #include "codec/directory.h"
+#include "model/replication_descriptor.h"
 #include "store/internal/rollback.h"
 
 #include <algorithm>
@@ -220,9 +221,10 @@ void SnapshotSender::start(const Wanted& wanted) {
   kv::StateMachine& state = replica->state_machine();
   const model::Term term = replica->protocol().status().term;
   // The log of a shard that is appointed has no configurations.
-  const model::Configuration* const members = model::is_appointed(wanted.shard)
-                                                  ? &replica->protocol().configuration()
-                                                  : state.configuration().get();
+  const model::Configuration* const members =
+      model::descriptor_of(wanted.shard).has_external_configuration
+          ? &replica->protocol().configuration()
+          : state.configuration().get();
   // Whoever asked may not lead yet: an engine can bring its followers up before it serves. The
   // engine of the store must hold what is announced; after a reopening it may not, whatever the
   // replica remembers.

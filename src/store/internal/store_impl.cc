@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/planted_bug.h"
+#include "model/replication_descriptor.h"
 #include "protocol/engines/engines.h"
 #include "replica/membership_target.h"
 
@@ -59,7 +60,9 @@ Store::Impl::Impl(Environment environment, Options options)
   if (!options_.protocol_factory) {
     options_.protocol_factory =
         [make = protocol::find_engine(options_.protocol_engine)->make](const ProtocolParts& parts) {
-          return model::is_appointed(parts.shard) ? protocol::make_appointed(parts) : make(parts);
+          return model::descriptor_of(parts.shard).uses_consensus_engine
+                     ? make(parts)
+                     : protocol::make_appointed(parts);
         };
   }
 }
@@ -149,12 +152,12 @@ void Store::Impl::open_born() {
 bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
                                            const peer::ReceivedMessage& received) {
   const protocol::Message& message = received.message;
-  const bool is_appointed = model::is_appointed(received.shard);
+  const bool uses_consensus = model::descriptor_of(received.shard).uses_consensus_engine;
   const bool is_vote_request =
-      !is_appointed &&
+      uses_consensus &&
       std::ranges::find(engine_.canvassing, message.kind) != engine_.canvassing.end();
   const bool names_acknowledgement =
-      message.kind == (is_appointed ? protocol::appointed_heartbeat() : engine_.heartbeat) &&
+      message.kind == (uses_consensus ? engine_.heartbeat : protocol::appointed_heartbeat()) &&
       !message.hint_index.is_none();
   return (is_vote_request || names_acknowledgement) &&
          copy.protocol().configuration().voters.empty() && pieces_.contains(received.shard) &&
@@ -162,7 +165,7 @@ bool Store::Impl::is_meant_for_predecessor(const replica::Replica& copy,
 }
 
 bool Store::Impl::has_lost_state(model::ShardId shard) {
-  return !model::is_appointed(shard) &&
+  return model::descriptor_of(shard).uses_consensus_engine &&
          !kv::is_buried(environment_.engine, shard).value_or(false) &&
          !kv::had_copy(environment_.engine, shard).value_or(false);
 }
@@ -301,8 +304,8 @@ base::Status Store::Impl::open_shard(model::ShardId shard,
   // Without a term nobody was ever promised anything. After a crash a child has one in its log.
   const bool was_here = log.hard_state != protocol::HardState{};
   const bool is_new = state_options.learns_bounds && !was_here;
-  const bool keeps_slots =
-      !model::is_appointed(shard) && protocol::find_engine(options_.protocol_engine)->keeps_slots;
+  const bool keeps_slots = model::descriptor_of(shard).uses_consensus_engine &&
+                           protocol::find_engine(options_.protocol_engine)->keeps_slots;
   OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), initial, keeps_slots, bounds));
   std::vector<model::ShardId> children;
   if (state_options.learns_bounds) {

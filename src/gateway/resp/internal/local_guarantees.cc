@@ -4,6 +4,7 @@
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/local.h"
 #include "gateway/resp/session_token.h"
+#include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 
 #include <algorithm>
@@ -213,7 +214,7 @@ void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& 
     return;
   }
   const LastPromise promise = promise_of_last(context.client, *replication);
-  field("engine", replication->kind == model::ReplicationKind::consensus
+  field("engine", model::descriptor_of(*replication).uses_consensus_engine
                       ? context.server.info.consensus_engine()
                       : model::name_of(replication->kind));
   field("quorum", promise.quorum);

@@ -1,6 +1,6 @@
 #include "sim/internal/swarm/convergence.h"
 
-#include "model/appointment.h"
+#include "model/replication_descriptor.h"
 #include "sim/client.h"
 #include "sim/operator.h"
 
@@ -81,7 +81,8 @@ std::string unfinished_operations(World& world, bool is_late) {
 
 std::uint32_t voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
   const auto most = static_cast<std::uint32_t>(std::min<std::size_t>(keyspace.replicas, nodes));
-  return model::is_appointed(keyspace.replication) || most % 2 == 1 ? most : most - 1;
+  return !model::descriptor_of(keyspace.replication).needs_majority || most % 2 == 1 ? most
+                                                                                     : most - 1;
 }
 
 std::string misplaced_replicas(World& world, const model::Directory& directory) {
@@ -90,7 +91,7 @@ std::string misplaced_replicas(World& world, const model::Directory& directory) 
     if (keyspace.phase != model::CutPhase::serving) {
       return fmt::format("database {} is still being resharded", keyspace.database);
     }
-    if (keyspace.replication.kind != model::ReplicationKind::leaderless) {
+    if (model::descriptor_of(keyspace.replication).has_shards) {
       world.pieces().expect(keyspace.database, voters_wanted(keyspace, world.present().size()));
     }
   }
@@ -198,7 +199,7 @@ void probe_all_keys(World& world) {
   const std::vector<std::string> nodes = world.present();
   std::map<std::uint32_t, bool> has_shards{{0, true}};  // by database
   for (const model::KeyspaceRecord& keyspace : directory_at(world, nodes.front()).keyspaces) {
-    has_shards[keyspace.database] = keyspace.replication.kind != model::ReplicationKind::leaderless;
+    has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
   }
   for (const std::string& node : nodes) {
     for (const auto& [database, is_sharded] : has_shards) {
