@@ -22,6 +22,7 @@ using internal::AnswerKind;
 using internal::Connection;
 
 constexpr std::uint64_t kCheckLimit = 60'000'000'000;  // nanoseconds for reading back
+constexpr std::uint64_t kFirstReplyLimit = 10'000'000'000;
 constexpr int kDueTogether = 16;
 constexpr std::uint64_t kDueGrain = 200'000;
 constexpr std::uint64_t kLongestSleep = 20'000'000;
@@ -446,9 +447,20 @@ class Load final : public internal::ConnectionUser {
     }
   }
 
+  // A closed-loop run that is shorter than the server's first reply would measure nothing and
+  // report the server as silent.
+  void extend_until_first_reply() {
+    const bool has_reply = report_.operations + report_.errors + report_.busy > 0;
+    if (now_ >= end_ && !has_reply && options_.stages.empty() && !check_.reading &&
+        now_ < measure_from_ + kFirstReplyLimit) {
+      end_ = now_ + 1'000'000;
+    }
+  }
+
   void loop() {
     for (;;) {
       now_ = now_ns();
+      extend_until_first_reply();
       if (now_ >= measure_from_ && cpu_at_start_ == 0) {
         cpu_at_start_ = cpu_ns();
       }

@@ -155,6 +155,16 @@ TEST(CheckWrites, AWriteWithoutAnAnswerIsNotAsked) {
   EXPECT_EQ(report->unchecked, 0U);
 }
 
+TEST(Load, ARunShorterThanOneRoundTripWaitsForItsFirstReply) {
+  ForgetfulRedis server(0, 0);
+  LoadOptions options = small(server);
+  options.seconds = 1e-9;
+  options.check_writes = false;
+  const base::Result<LoadReport> report = run_load(options);
+  ASSERT_TRUE(report.has_value());
+  EXPECT_GT(report->operations, 0U);
+}
+
 TEST(Load, WritesEveryKeyOnceAndReadsWhatIsThere) {
   ForgetfulRedis server(10, 0);
   LoadOptions options = small(server);
