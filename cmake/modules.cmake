@@ -319,6 +319,7 @@ function(ostraka_module)
   endforeach()
   _ostraka_record_files(source ${ARG_NAME} ${ARG_SOURCES})
   _ostraka_record_files(header ${ARG_NAME} ${ARG_HEADERS} ${ARG_INTERNAL_HEADERS})
+  _ostraka_record_files(private ${ARG_NAME} ${ARG_INTERNAL_HEADERS})
   _ostraka_record_files(fuzz ${ARG_NAME} ${ARG_FUZZ} ${ARG_FUZZ_SOURCES})
   _ostraka_record_files(test ${ARG_NAME} ${ARG_TESTS})
 

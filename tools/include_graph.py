@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Checks the actual #include lines of src/ against the declared dependencies, and draws them.
 
-Reads the manifest that CMake writes (module, dep, test_dep lines). A module that includes a header
-of a module it does not declare fails, and so does a cycle. The graph goes to a dot file.
+Reads the manifest that CMake writes (module, dep, test_dep and private lines). The check fails if a
+module includes a header of a module that it does not declare, if product code includes another
+module's INTERNAL_HEADERS, or if there is a cycle. The graph goes to a dot file.
 """
 
 import argparse
@@ -14,8 +15,8 @@ INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"', re.M)
 
 
 def read_manifest(path):
-    """Returns (layers, deps, test_deps), each by module."""
-    layers, deps, test_deps = {}, {}, {}
+    """Returns layers, deps and test_deps, each by module, and the set of private headers."""
+    layers, deps, test_deps, private = {}, {}, {}, set()
     for line in pathlib.Path(path).read_text().splitlines():
         words = line.split()
         if not words:
@@ -28,7 +29,9 @@ def read_manifest(path):
             deps[words[1]].add(words[2])
         elif words[0] == "test_dep":
             test_deps[words[1]].add(words[2])
-    return layers, deps, test_deps
+        elif words[0] == "private":
+            private.add(words[2].removeprefix("src/"))
+    return layers, deps, test_deps, private
 
 
 def module_of(path, modules):
@@ -50,7 +53,7 @@ def is_test(path, owner):
     return name.startswith("test_") or name.endswith(("_test.cc", "_test.h", "_fuzz.cc"))
 
 
-def check(root, layers, deps, test_deps):
+def check(root, layers, deps, test_deps, private):
     """Returns (violations, edges); an edge is (from, to) and is seen in non-test code."""
     violations, edges = [], set()
     src = pathlib.Path(root) / "src"
@@ -65,10 +68,13 @@ def check(root, layers, deps, test_deps):
             if target is None or target == owner:
                 continue
             allowed = deps[owner] | (test_deps[owner] if is_test(path, owner) else set())
+            line = text.count("\n", 0, found.start(1)) + 1
             if not is_test(path, owner):
                 edges.add((owner, target))
+                if found.group(1) in private:
+                    violations.append(f'src/{path}:{line}: private-header: "{found.group(1)}" is '
+                                      f"in the INTERNAL_HEADERS of module {target}")
             if target not in allowed:
-                line = text.count("\n", 0, found.start(1)) + 1
                 violations.append(
                     f'src/{path}:{line}: include-edge: "{found.group(1)}" is of module {target}, '
                     f"which {owner} does not declare in DEPS"
@@ -114,8 +120,8 @@ def main():
     parser.add_argument("--manifest", required=True)
     parser.add_argument("--dot")
     args = parser.parse_args()
-    layers, deps, test_deps = read_manifest(args.manifest)
-    violations, edges = check(args.root, layers, deps, test_deps)
+    layers, deps, test_deps, private = read_manifest(args.manifest)
+    violations, edges = check(args.root, layers, deps, test_deps, private)
     if args.dot:
         pathlib.Path(args.dot).write_text(to_dot(layers, edges))
     for module in sorted(layers, key=lambda m: (layers[m], m)):

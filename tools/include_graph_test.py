@@ -38,6 +38,12 @@ class IncludeGraphTest(unittest.TestCase):
         self.assertEqual(self.run_on({"port/testing/a.h": line}, manifest)[0], [])
         self.assertEqual(len(self.run_on({"port/a.cc": line}, manifest)[0]), 1)
 
+    def test_private_header_of_another_module_is_found(self):
+        manifest = MANIFEST + "private base src/base/a.h\n"
+        line = '#include "base/a.h"\n'
+        self.assertIn("private-header", self.run_on({"port/a.cc": line}, manifest)[0][0])
+        self.assertEqual(self.run_on({"base/b.cc": line, "port/a_test.cc": line}, manifest)[0], [])
+
     def test_cycle_is_found(self):
         manifest = MANIFEST + "dep base model\n"
         files = {"base/a.h": '#include "model/b.h"\n', "model/b.h": '#include "base/a.h"\n'}

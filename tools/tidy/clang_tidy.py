@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 """Runs clang-tidy on every C++ file whose content has not passed before.
 
-tools/tidy/clang_tidy_record.txt lists a hash of each file that passed, headers included. A file
-that is not reached within --seconds is a failure. After a large change, run with --record and
-commit the record, so that CI has little left to check.
+tools/tidy/clang_tidy_record.txt lists a hash of each file that passed, headers included. The hash
+ignores layout and the comments that no check reads. A file that is not reached within --seconds is
+a failure. After a large change, run with --record and commit the record, so that CI has little
+left to check.
 
-Sources of one target are checked together, because parsing and matching the standard headers is
+Sources with equal flags are checked together, because parsing and matching the standard headers is
 most of the work on a single file. A header is checked through a source that includes it.
 """
 import argparse
@@ -30,20 +31,24 @@ from batches import batches_of  # noqa: E402
 TIDY = "clang-tidy-19"
 RECORD = "tools/tidy/clang_tidy_record.txt"
 CONFIG = ".clang-tidy"
-BATCH_BYTES = 120_000
+BATCH_BYTES = 800_000
 # With its default budget the static analyzer needs minutes for a batch, and hours for the project.
 # Only --all gives it that budget. All other checks are unaffected.
 SHALLOW = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
-# Beside its operator new, the static analyzer reports leaks in every use of a gmock matcher.
-REPLACES_ALLOCATOR = "allocation_test.cc"
+# These files are checked alone: two entry points cannot share a batch, and beside a replaced
+# operator new the static analyzer reports leaks in every use of a gmock matcher.
+ALONE = re.compile(r"^int main\(|LLVMFuzzerTestOneInput|^void\* operator new", re.MULTILINE)
+LINKAGE_FLAGS = ("-fPIC", "-fPIE")
 RECORD_HEAD = "# Files that passed, with a hash of their content. Run clang_tidy.py --record.\n"
 INCLUDE = re.compile(r'^#include "(.*)"', re.MULTILINE)
+# A literal, a line comment, a block comment, a word, or any other character.
+TOKEN = re.compile(r"""R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])+'|"""
+                   r"//[^\n]*|/\*.*?\*/|\w[\w']*|\S", re.DOTALL)
 FINDING = re.compile(r"^(\S+?):\d+:\d+: (?:error|warning): .*\[(.*)\]$", re.MULTILINE)
 
 
 @dataclasses.dataclass(frozen=True)
 class Batch:
-    directory: str
     flags: tuple[str, ...]
     sources: tuple[str, ...]
 
@@ -55,7 +60,12 @@ class Outcome:
 
 
 def digest(path: Path) -> str:
-    return hashlib.sha256(path.read_bytes()).hexdigest()[:16]
+    text = path.read_text(encoding="utf-8")
+    # A NOLINT comment applies to a line, so the layout of such a file matters. Block comments stay,
+    # because bugprone-argument-comment reads them.
+    if path.suffix in (".cc", ".h") and "NOLINT" not in text:
+        text = " ".join(token[0] for token in TOKEN.finditer(text) if token[0][:2] != "//")
+    return hashlib.sha256(text.encode()).hexdigest()[:16]
 
 
 def read_record(root: Path, hashes: dict[str, str]) -> set[str]:
@@ -74,15 +84,14 @@ def write_record(root: Path, hashes: dict[str, str], passed: set[str]) -> None:
     (root / RECORD).write_text(RECORD_HEAD + "".join(rows))
 
 
-def read_commands(root: Path, build: Path) -> dict[str, tuple[str, str, tuple[str, ...]]]:
-    """For each source of the project: its target, its working directory and its flags."""
+def read_commands(root: Path, build: Path) -> dict[str, tuple[str, ...]]:
+    """The compiler flags of each source of the project. CMake writes their paths in full."""
     commands = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         words = shlex.split(entry["command"])
         output = words.index("-o")
         name = os.path.relpath(Path(entry["directory"], entry["file"]), root)
-        commands[name] = (words[output + 1].partition(".dir/")[0], entry["directory"],
-                          tuple(words[1:output]))
+        commands[name] = tuple(word for word in words[1:output] if word not in LINKAGE_FLAGS)
     return commands
 
 
@@ -117,15 +126,15 @@ def sources_for(wanted: set[str], sources: set[str], closure: dict[str, set[str]
     return chosen
 
 
-def plan(root: Path, chosen: set[str],
-         commands: dict[str, tuple[str, str, tuple[str, ...]]]) -> list[Batch]:
-    groups: dict[tuple[bool, str, str, tuple[str, ...]], list[Path]] = {}
+def plan(root: Path, chosen: set[str], commands: dict[str, tuple[str, ...]]) -> list[Batch]:
+    groups: dict[tuple[str, tuple[str, ...]], list[Path]] = {}
     for name in sorted(chosen):
-        is_apart = os.path.basename(name) == REPLACES_ALLOCATOR
-        groups.setdefault((is_apart, *commands[name]), []).append(root / name)
-    return [Batch(directory, flags, tuple(os.path.relpath(each.path, root) for each in batch))
-            for (_, _, directory, flags), paths in groups.items()
-            for batch in batches_of(BATCH_BYTES, paths)]
+        is_alone = ALONE.search((root / name).read_text(encoding="utf-8"))
+        groups.setdefault((name if is_alone else "", commands[name]), []).append(root / name)
+    batches = [Batch(flags, tuple(os.path.relpath(each.path, root) for each in batch))
+               for (_, flags), paths in groups.items() for batch in batches_of(BATCH_BYTES, paths)]
+    # Largest first, so that no processor idles while the last large batch runs.
+    return sorted(batches, key=lambda batch: -len(batch.sources))
 
 
 def check(root: Path, batch: Batch, closure: dict[str, set[str]], deadline: float) -> Outcome:
@@ -139,7 +148,7 @@ def check(root: Path, batch: Batch, closure: dict[str, set[str]], deadline: floa
         try:
             done = subprocess.run(
                 [TIDY, "--quiet", f"--config-file={root / CONFIG}", "--header-filter=/(src|tests)/",
-                 str(unit), "--", *batch.flags], cwd=batch.directory, timeout=left,
+                 str(unit), "--", *batch.flags], cwd=root, timeout=left,
                 capture_output=True, text=True, check=False)
         except subprocess.TimeoutExpired:
             return Outcome()

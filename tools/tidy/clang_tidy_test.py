@@ -38,6 +38,20 @@ class Record(unittest.TestCase):
     def test_recorded_content_is_not_checked_again(self):
         self.expect(0, "0 passed, 0 failed, 0 not reached, 3 recorded", "--seconds", "0")
 
+    def test_a_new_comment_needs_no_check_but_a_changed_string_does(self):
+        self.write("src/b.cc", "// Two.\nint b() {\n  return 2;\n}\n")
+        self.expect(0, "3 recorded", "--seconds", "0")
+        self.write("src/b.cc", 'const char* b() { return "// a"; }\n')
+        self.expect(0, "1 passed", "--record")
+        self.write("src/b.cc", 'const char* b() { return "// b"; }\n')
+        self.expect(1, "not reached: src/b.cc", "--seconds", "0")
+
+    def test_a_removed_suppression_is_checked_again(self):
+        self.write("src/b.cc", "int* b() { return 0; }  // NOLINT\n")
+        self.expect(0, "1 passed", "--record")
+        self.write("src/b.cc", "int* b() { return 0; }\n")
+        self.expect(1, "1 failed")
+
     def test_a_finding_in_a_changed_header_fails_and_is_not_recorded(self):
         self.write("src/a.h", "#pragma once\nint a();\ninline int* none() { return 0; }\n")
         for _ in range(2):

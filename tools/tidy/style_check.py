@@ -2,8 +2,8 @@
 """The style test: banned includes and calls by layer, banned words, size budget, dead files.
 
 Prints one line per violation, `path:line: rule: message`, and fails if there is any. The rules
-live in style_rules.py, the sizes in style_sizes.py. Layers come from cmake/edges.cmake, the files
-that are built from the manifest that CMake writes into the build folder.
+are in style_rules.py, style_sizes.py and style_layout.py. Layers come from cmake/edges.cmake; the
+list of built files comes from the manifest that CMake writes into the build folder.
 """
 
 import argparse
@@ -11,6 +11,7 @@ import pathlib
 import subprocess
 import sys
 
+import style_layout
 import style_rules
 import style_sizes
 from style_source import Source, modules_from_edges
@@ -51,6 +52,7 @@ def check(root, manifest=None):
             violations += style_rules.check_web(source)
         sources.append(source)
     violations += style_sizes.check(root, sources)
+    violations += style_layout.check(sources)
     if manifest:
         violations += style_rules.check_dead_files(names, pathlib.Path(manifest).read_text())
     return sorted(set(violations))

@@ -158,6 +158,21 @@ class StyleCheckTest(unittest.TestCase):
         self.assertEqual(with_entry(f"file-length src/net/a.cc 601 {reason}\n", 10), ["ratchet"])
         self.assertIn("ratchet", with_entry("file-length src/net/a.cc 601\n"))
 
+    def test_crowded_folder(self):
+        files = {f"src/net/f{number}.cc": "" for number in range(40)}
+        self.assertEqual(self.run_on({**files, "src/net/tcp/a.cc": ""}), [])
+        self.assertEqual(self.run_on({**files, "src/net/a.cc": ""}), ["folder-size"])
+
+    def test_class_spread_over_files(self):
+        def spread(folder, names, text="void Link::Impl::send() {}\n"):
+            return self.run_on({f"src/{folder}/{name}.cc": text for name in names})
+
+        self.assertEqual(spread("net", "ab"), [])
+        self.assertEqual(spread("net", "abc"), ["class-spread"])
+        self.assertEqual(spread("net", "abc", "Link::~Link() {}\n"), ["class-spread"])
+        self.assertEqual(spread("protocol/raft", "abc"), [])
+        self.assertEqual(spread("net", "abc", "constexpr auto kWait = Duration::of(1);\n"), [])
+
     def test_dead_files(self):
         files = {"src/net/a.cc": "", "src/net/b_test.cc": "", "src/net/c.cc": ""}
         manifest = "module net 2\nsource net src/net/a.cc\nsource net src/net/b_test.cc\n"
