@@ -79,6 +79,7 @@ ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
 
 # Layer 4: routing, client library, gateways
 ostraka_edges(router 4a base model port codec protocol/core replica store peer kv)
+ostraka_edges(txn 4a base model port codec kv router)
 ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
               router)
 ostraka_edges(client 4a base model port codec)
@@ -89,7 +90,7 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 # Layer 5: composition
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router client gateway/memory
-              gateway/resp gateway/http leaderless)
+              gateway/resp gateway/http leaderless txn)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft

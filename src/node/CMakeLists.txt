@@ -184,7 +184,7 @@ ostraka_module(
     internal/wildcard_address.h
     internal/written_shards.h
   DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
-       gateway/memory gateway/resp gateway/http leaderless
+       gateway/memory gateway/resp gateway/http leaderless txn
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     addresses_test.cc

@@ -4,59 +4,32 @@ ostraka_module(
   SOURCES
     caller.cc
     cluster_router.cc
-    internal/apart.cc
-    internal/apart_elements.cc
-    internal/apart_run.cc
-    internal/apart_streams.cc
-    internal/apart_values.cc
-    internal/bundles.cc
-    internal/claiming.cc
     internal/cluster_session.cc
-    internal/command_route.cc
-    internal/command_run.cc
-    internal/commit_wait.cc
-    internal/coordinator.cc
-    internal/every_shard.cc
-    internal/moment_fixing.cc
-    internal/sealing.cc
-    internal/snapshot.cc
-    internal/emptying.cc
-    internal/errands.cc
     internal/flush_scatter.cc
     internal/frames.cc
-    internal/janitor.cc
-    internal/key_locks.cc
     internal/leader_side.cc
-    internal/one_round.cc
-    internal/open_transaction.cc
     internal/ordered_session.cc
     internal/read_path.cc
     internal/read_path_sessions.cc
     internal/read_scatter.cc
     internal/read_spread.cc
     internal/reads_in_log.cc
-    internal/round.cc
-    internal/scatter.cc
     internal/shard_routers.cc
-    internal/sharded_context.cc
     internal/sharded_session.cc
     internal/sharded_session_claims.cc
     internal/sharded_session_scatter.cc
     internal/sharded_waits.cc
-    internal/spread_scripts.cc
-    internal/two_phases.cc
     internal/wait_frames.cc
     internal/wait_path.cc
-    internal/workspace.cc
-    internal/workspace_command.cc
-    internal/workspace_commit.cc
-    internal/workspace_many.cc
-    internal/workspace_swap.cc
-    internal/workspace_walk.cc
     internal/write_path.cc
     internal/write_run.cc
     node_router.cc
     shard_map.cc
+    sharded/async_calls.cc
+    sharded/command_route.cc
+    sharded/commit_wait.cc
+    sharded/scatter.cc
+    sharded/sharded_context.cc
     waiting_room.cc
   HEADERS
     caller.h
@@ -68,62 +41,40 @@ ostraka_module(
     shard.h
     shard_map.h
     shard_walk.h
+    sharded/async_calls.h
+    sharded/command_route.h
+    sharded/commit_wait.h
+    sharded/routed_call.h
+    sharded/scatter.h
+    sharded/sharded_context.h
+    transaction_layer.h
     waiter.h
     waiting_room.h
   INTERNAL_HEADERS
-    internal/apart.h
-    internal/apart_run.h
-    internal/bundles.h
-    internal/claiming.h
     internal/client_session.h
     internal/cluster_session.h
-    internal/command_route.h
-    internal/command_run.h
     internal/context.h
-    internal/commit_wait.h
-    internal/committed_results.h
-    internal/coordinator.h
-    internal/every_shard.h
-    internal/moment_fixing.h
-    internal/sealing.h
-    internal/snapshot.h
-    internal/emptying.h
-    internal/stage_moments.h
-    internal/errands.h
     internal/flush_scatter.h
     internal/frames.h
-    internal/janitor.h
-    internal/key_locks.h
+    internal/home_script.h
     internal/leader_side.h
-    internal/one_round.h
-    internal/open_transaction.h
     internal/ordered_session.h
     internal/read_path.h
     internal/read_scatter.h
     internal/read_spread.h
     internal/reads_in_log.h
-    internal/round.h
-    internal/routed_call.h
-    internal/scatter.h
     internal/shard_routers.h
-    internal/sharded_context.h
     internal/sharded_session.h
     internal/sharded_waits.h
     internal/slot_ring.h
-    internal/spread_scripts.h
-    internal/two_phases.h
     internal/wait_frames.h
     internal/wait_path.h
-    internal/workspace.h
-    internal/workspace_swap.h
-    internal/workspace_walk.h
-    internal/home_script.h
     internal/write_path.h
     internal/write_queue_time.h
     internal/write_run.h
+    sharded/session_services.h
   DEPS base model port codec protocol/core kv replica peer
   TESTS cluster_router_test.cc cluster_world_test.h frame_size_test.cc frames_test.cc
-        committed_results_test.cc
         moving_world_test.cc moving_world_test.h order_test.cc overload_test.cc
         resend_test.cc router_test.cc router_world_test.h scatter_test.cc
         shard_map_test.cc turned_away_test.cc waiting_room_test.cc waiting_test.cc

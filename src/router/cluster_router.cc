@@ -1,15 +1,16 @@
 #include "router/cluster_router.h"
 
+#include "kv/unfinished.h"
 #include "model/replication_descriptor.h"
 #include "router/internal/cluster_session.h"
-#include "router/internal/coordinator.h"
 #include "router/internal/frames.h"
-#include "router/internal/janitor.h"
-#include "router/internal/open_transaction.h"
 #include "router/internal/ordered_session.h"
 #include "router/internal/shard_routers.h"
-#include "router/internal/sharded_context.h"
 #include "router/internal/sharded_waits.h"
+#include "router/sharded/async_calls.h"
+#include "router/sharded/session_services.h"
+#include "router/sharded/sharded_context.h"
+#include "router/transaction_layer.h"
 
 #include <set>
 #include <string>
@@ -20,7 +21,7 @@ namespace ostraka::router {
 class ClusterRouter::Impl {
  public:
   Impl(port::Executor& executor, ShardAccess& shards, peer::Transport& transport_ref,
-       const RouterOptions& options)
+       const RouterOptions& options, MakeTransactionLayer make_transactions)
       : home_shard(options.shard),
         access(shards),
         transport(transport_ref),
@@ -28,7 +29,13 @@ class ClusterRouter::Impl {
         others(executor, shards, transport_ref, options),
         context(executor, others, home.load(), options),
         waits(context),
-        coordinator(context, home, shards, waits) {}
+        errands(context, home, waits),
+        transactions(make_transactions(host())),
+        services(host(), *transactions) {}
+
+  [[nodiscard]] TransactionHost host() {
+    return {.context = context, .home = home, .shards = access, .errands = errands};
+  }
 
   // The router of the shard if there is one. Most of what comes is for the home shard.
   [[nodiscard]] NodeRouter* find(model::ShardId shard) {
@@ -44,8 +51,9 @@ class ClusterRouter::Impl {
   ShardRouters others;
   ShardedContext context;
   ShardedWaits waits;
-  Coordinator coordinator;
-  Janitor janitor{coordinator};
+  Errands errands;
+  const std::unique_ptr<TransactionLayer> transactions;
+  SessionServices services;
   std::set<model::ShardId> led_here;
   KeyspaceServer* leaderless = nullptr;
   bool map_is_trusted = false;
@@ -103,8 +111,9 @@ void ClusterRouter::Impl::refuse(model::NodeId from, model::ShardId shard, base:
 }
 
 ClusterRouter::ClusterRouter(port::Executor& executor, ShardAccess& shards,
-                             peer::Transport& transport, RouterOptions options)
-    : impl_(std::make_unique<Impl>(executor, shards, transport, options)) {}
+                             peer::Transport& transport, RouterOptions options,
+                             MakeTransactionLayer make_transactions)
+    : impl_(std::make_unique<Impl>(executor, shards, transport, options, make_transactions)) {}
 
 ClusterRouter::~ClusterRouter() = default;
 
@@ -124,30 +133,27 @@ void ClusterRouter::set_leaderless(KeyspaceServer& server) { impl_->leaderless =
 NodeRouter& ClusterRouter::home() { return impl_->home; }
 
 std::unique_ptr<Session> ClusterRouter::open_session() {
-  return std::make_unique<ClusterSession>(impl_->home, impl_->coordinator, impl_->leaderless);
+  return std::make_unique<ClusterSession>(impl_->home, impl_->services, impl_->leaderless);
 }
 
 std::unique_ptr<Session> ClusterRouter::open_ordered_session() {
-  return std::make_unique<OrderedSession>(open_session(), impl_->coordinator);
+  return std::make_unique<OrderedSession>(open_session(), impl_->services);
 }
 
-bool ClusterRouter::has_transactions() { return impl_->coordinator.is_available(); }
+bool ClusterRouter::has_transactions() { return impl_->services.has_transactions(); }
 
 std::unique_ptr<Transaction> ClusterRouter::begin_transaction() {
-  return impl_->coordinator.is_available() ? open_transaction(impl_->coordinator) : nullptr;
+  return has_transactions() ? impl_->transactions->begin_transaction() : nullptr;
 }
 
 std::unique_ptr<Transaction> ClusterRouter::begin_locking(
     const std::shared_ptr<Seniority>& seniority) {
-  return impl_->coordinator.is_available() ? open_locking(impl_->coordinator, seniority) : nullptr;
+  return has_transactions() ? impl_->transactions->begin_locking(seniority) : nullptr;
 }
 
 std::unique_ptr<Transaction> ClusterRouter::begin_snapshot(std::optional<base::WallTime> at,
                                                            base::Duration time_max) {
-  Coordinator& coordinator = impl_->coordinator;
-  return coordinator.is_available()
-             ? open_transaction(coordinator, std::make_shared<Snapshot>(coordinator, at, time_max))
-             : nullptr;
+  return has_transactions() ? impl_->transactions->begin_snapshot(at, time_max) : nullptr;
 }
 
 void ClusterRouter::wait(Waiter& waiter) {
@@ -207,7 +213,7 @@ void ClusterRouter::on_refused(model::ShardId shard, model::SessionId session,
 void ClusterRouter::on_leadership(model::ShardId shard, bool leads_here, model::NodeId leader) {
   if (leads_here) {
     impl_->led_here.insert(shard);
-    impl_->janitor.on_leading(shard);
+    impl_->transactions->on_leading(shard);
   } else {
     impl_->led_here.erase(shard);
   }
@@ -219,7 +225,7 @@ void ClusterRouter::on_leadership(model::ShardId shard, bool leads_here, model::
 void ClusterRouter::on_awaited(model::ShardId shard, const std::vector<std::uint64_t>& keys) {
   if (keys.size() == 1 && keys.front() == kv::kAwaitedByTransactions &&
       impl_->led_here.contains(shard)) {
-    impl_->janitor.watch(shard);
+    impl_->transactions->on_unfinished(shard);
   }
   if (NodeRouter* router = impl_->find(shard)) {
     router->on_awaited(shard, keys);
@@ -254,12 +260,12 @@ void ClusterRouter::on_disconnected(model::NodeId peer) {
   impl_->others.for_each([peer](NodeRouter& router) { router.on_disconnected(peer); });
 }
 
-bool ClusterRouter::kill_scripts() { return impl_->coordinator.scripts.kill(); }
+bool ClusterRouter::kill_scripts() { return impl_->transactions->kill_scripts(); }
 
 void ClusterRouter::stop() {
   impl_->home.stop();
   impl_->context.stop();
-  impl_->coordinator.errands.stop();
+  impl_->errands.stop();
 }
 
 RouterStatus ClusterRouter::status() const {

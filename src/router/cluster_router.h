@@ -40,11 +40,16 @@ class ShardAccess {
   [[nodiscard]] virtual Shard& at(model::ShardId shard) = 0;
 };
 
+// transaction_layer.h
+class TransactionLayer;
+struct TransactionHost;
+using MakeTransactionLayer = std::unique_ptr<TransactionLayer> (*)(const TransactionHost& host);
+
 class ClusterRouter final : public Router, public replica::SessionListener {
  public:
   // `options.shard` is the home shard.
   ClusterRouter(port::Executor& executor, ShardAccess& shards, peer::Transport& transport,
-                RouterOptions options);
+                RouterOptions options, MakeTransactionLayer make_transactions);
   ~ClusterRouter() override;
 
   // What the directory says now. Routers of shards that are gone end; their calls are routed anew.

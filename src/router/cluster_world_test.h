@@ -1,11 +1,13 @@
 // A ClusterRouter over scripted shards: what its tests stand on.
 #pragma once
 
+#include "base/assert.h"
 #include "codec/directory.h"
 #include "codec/operation.h"
 #include "codec/result_value.h"
 #include "router/cluster_router.h"
 #include "router/router_world_test.h"
+#include "router/transaction_layer.h"
 
 #include <gtest/gtest.h>
 
@@ -28,6 +30,32 @@ class ScriptedShards final : public ShardAccess {
 
  private:
   std::map<std::uint64_t, ScriptedShard> shards_;
+};
+
+// The router's tests run below the cluster version that has transactions. A command that starts a
+// transaction all the same stops the test.
+class NoTransactions final : public TransactionLayer {
+ public:
+  static std::unique_ptr<TransactionLayer> make(const TransactionHost& /*host*/) {
+    return std::make_unique<NoTransactions>();
+  }
+
+  std::shared_ptr<CommandTransaction> make_command_transaction(const RoutedCall& /*routed*/,
+                                                               OnAnswer /*done*/) override {
+    OSTRAKA_UNREACHABLE("a test of the router has started a transaction");
+  }
+  std::unique_ptr<Transaction> begin_transaction() override { return nullptr; }
+  std::unique_ptr<Transaction> begin_locking(
+      const std::shared_ptr<Seniority>& /*seniority*/) override {
+    return nullptr;
+  }
+  std::unique_ptr<Transaction> begin_snapshot(std::optional<base::WallTime> /*at*/,
+                                              base::Duration /*time_max*/) override {
+    return nullptr;
+  }
+  void on_leading(model::ShardId /*shard*/) override {}
+  void on_unfinished(model::ShardId /*shard*/) override {}
+  bool kill_scripts() override { return false; }
 };
 
 // A shard of kRange and its lower bound.
@@ -100,7 +128,8 @@ class ClusterRouterTest : public ::testing::Test {
     options.shard = kShard;
     options.self = kSelf;
     options.seed = 7;
-    router_ = std::make_unique<ClusterRouter>(executor_, shards_, transport_, options);
+    router_ = std::make_unique<ClusterRouter>(executor_, shards_, transport_, options,
+                                              &NoTransactions::make);
     router_->set_map(map_of({{.shard = 2, .lower = ""}, {.shard = 3, .lower = "m"}}));
   }
 

@@ -141,8 +141,8 @@ MovingWorld::MovingWorld(std::uint64_t seed) : prng(seed) {
   }
   for (std::uint32_t node = 1; node <= kNodes; ++node) {
     const RouterOptions options{.shard = kShard, .self = model::NodeId(node), .seed = prng.next()};
-    routers_.push_back(std::make_unique<ClusterRouter>(executor, *seen_[node - 1],
-                                                       *transports_[node - 1], options));
+    routers_.push_back(std::make_unique<ClusterRouter>(
+        executor, *seen_[node - 1], *transports_[node - 1], options, &NoTransactions::make));
     routers_.back()->set_map(map_of(cuts_));
   }
   for (auto& [id, shard] : shards_) {

@@ -1,5 +1,5 @@
 // Commands over several shards: who is asked what, and how the answers are put together.
-#include "router/internal/scatter.h"
+#include "router/sharded/scatter.h"
 
 #include "router/cluster_world_test.h"
 

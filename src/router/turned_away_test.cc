@@ -2,7 +2,7 @@
 // it goes behind it, and none of them ends in an error.
 #include "codec/transaction.h"
 #include "router/cluster_world_test.h"
-#include "router/internal/command_route.h"
+#include "router/sharded/command_route.h"
 
 #include <gtest/gtest.h>
 

@@ -5,6 +5,7 @@
 #include "node/internal/node_view.h"
 #include "node/internal/removal_guard.h"
 #include "node/internal/reported_bounds.h"
+#include "txn/transaction_layer.h"
 
 #include <algorithm>
 #include <utility>
@@ -49,7 +50,7 @@ Distribution::Distribution(const Parts& parts)
       leaderless_({parts.executor, parts.engine, parts.journal, parts.transport, leaderless_host_,
                    parts.self.node, parts.seed, parts.cluster},
                   parts.leaderless),
-      router_(parts.executor, shards_, parts.transport, parts.router),
+      router_(parts.executor, shards_, parts.transport, parts.router, &txn::make_transaction_layer),
       local_(parts.store),
       directory_(parts.executor, router_, parts.store, local_),
       checkpoints_(parts.executor, parts.store),

@@ -26,8 +26,7 @@ ClusterSession::~ClusterSession() {
 
 // Whoever uses databases 0 to 15 pays for one look at the command.
 void ClusterSession::submit(Call& call) {
-  const bool is_mixed =
-      coordinator_.context.has_keyspaces() && mixes_keyspaces(call.command.view());
+  const bool is_mixed = services_.context.has_keyspaces() && mixes_keyspaces(call.command.view());
   if (held_.empty() && ((!is_mixed && !has_passed_mixed_) || may_pass(is_mixed))) [[likely]] {
     pass_on(call, is_mixed);
     return;
@@ -41,14 +40,14 @@ void ClusterSession::submit(Call& call) {
 bool ClusterSession::may_pass(bool is_mixed) {
   const bool is_idle = passed_on() == 0;
   has_passed_mixed_ = has_passed_mixed_ && !is_idle;
-  return is_idle || (!is_mixed && !has_passed_mixed_) || coordinator_.context.stopped();
+  return is_idle || (!is_mixed && !has_passed_mixed_) || services_.context.stopped();
 }
 
 void ClusterSession::pass_on(Call& call, bool is_mixed) {
   ++passed_;
   const model::KeyspaceId first = codec::first_keyspace(call.command.view());
   if (!is_mixed && !model::is_partitioned(first)) {
-    if (coordinator_.context.has_keyspaces() &&
+    if (services_.context.has_keyspaces() &&
         codec::is_only(call.command.view(), codec::OpCode::run_script)) [[unlikely]] {
       pass_script(call);
     } else {
@@ -64,7 +63,7 @@ void ClusterSession::pass_on(Call& call, bool is_mixed) {
     return;
   }
   if (sharded_ == nullptr) {
-    sharded_ = std::make_unique<ShardedSession>(coordinator_);
+    sharded_ = std::make_unique<ShardedSession>(services_);
   }
   has_passed_mixed_ = is_mixed;
   sharded_->submit(call);
@@ -74,7 +73,7 @@ void ClusterSession::pass_on(Call& call, bool is_mixed) {
 // nothing follows one that looks like it.
 void ClusterSession::pass_script(Call& call) {
   codec::Operation run;
-  const port::ScriptRunner* const runner = coordinator_.context.options.scripts;
+  const port::ScriptRunner* const runner = services_.context.options.scripts;
   has_passed_mixed_ = runner != nullptr &&
                       codec::CommandReader(call.command.view()).next(run).value_or(false) &&
                       runner->names_other_keyspaces(run.value);
@@ -112,7 +111,7 @@ void ClusterSession::look_later() {
   if (alive_ == nullptr) {
     alive_ = std::make_shared<ClusterSession*>(this);
   }
-  coordinator_.errands.after(kHeldLookAgain, [alive = alive_] {
+  services_.errands.after(kHeldLookAgain, [alive = alive_] {
     if (*alive != nullptr) {
       (*alive)->pass_held();
     }

@@ -4,12 +4,12 @@
 // Threads: one reactor.
 #pragma once
 
-#include "router/internal/coordinator.h"
 #include "router/internal/home_script.h"
 #include "router/internal/sharded_session.h"
 #include "router/keyspace_server.h"
 #include "router/node_router.h"
 #include "router/router.h"
+#include "router/sharded/session_services.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -21,8 +21,8 @@ namespace ostraka::router {
 
 class ClusterSession final : public Session {
  public:
-  ClusterSession(NodeRouter& home, Coordinator& coordinator, KeyspaceServer* leaderless)
-      : home_(home.open_session()), coordinator_(coordinator), leaderless_(leaderless) {}
+  ClusterSession(NodeRouter& home, SessionServices& services, KeyspaceServer* leaderless)
+      : home_(home.open_session()), services_(services), leaderless_(leaderless) {}
   ClusterSession(const ClusterSession&) = delete;
   ClusterSession& operator=(const ClusterSession&) = delete;
   ~ClusterSession() override;
@@ -46,7 +46,7 @@ class ClusterSession final : public Session {
   std::list<HomeScript> scripts_;
   std::uint64_t passed_ = 0;  // calls so far
   std::unique_ptr<Session> home_;
-  Coordinator& coordinator_;
+  SessionServices& services_;
   std::unique_ptr<ShardedSession> sharded_;
   KeyspaceServer* leaderless_;  // null: there are no such keyspaces
   std::unique_ptr<Session> on_ring_;

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "codec/operation.h"
-#include "router/internal/scatter.h"
+#include "router/sharded/scatter.h"
 
 #include <map>
 #include <string>

@@ -63,8 +63,8 @@ std::vector<base::ByteView> split_results(const std::vector<QueuedCall>& run,
 
 }  // namespace
 
-OrderedSession::OrderedSession(std::unique_ptr<Session> inner, Coordinator& coordinator)
-    : coordinator_(coordinator), context_(coordinator.context), inner_(std::move(inner)) {}
+OrderedSession::OrderedSession(std::unique_ptr<Session> inner, SessionServices& services)
+    : services_(services), context_(services.context), inner_(std::move(inner)) {}
 
 OrderedSession::~OrderedSession() {
   *alive_ = nullptr;
@@ -167,9 +167,9 @@ void OrderedSession::advance_soon() {
     }
   };
   if (has_unwatched_ && inner_->in_flight() > 0) {
-    coordinator_.errands.after(kUnwatchedPoll, std::move(closure));
+    services_.errands.after(kUnwatchedPoll, std::move(closure));
   } else {
-    coordinator_.errands.soon(std::move(closure));
+    services_.errands.soon(std::move(closure));
   }
 }
 
@@ -201,7 +201,7 @@ void OrderedSession::advance() {
     }
     phase_ = phase;
     const std::size_t length =
-        phase.kind == Kind::write ? length_of_write_run(coordinator_, queue_, values_max_) : 1;
+        phase.kind == Kind::write ? length_of_write_run(services_, queue_, values_max_) : 1;
     if (length == 1) {
       start_single(*dequeue().call, deadline);
     } else {

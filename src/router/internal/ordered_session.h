@@ -9,9 +9,9 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "router/internal/coordinator.h"
 #include "router/internal/write_run.h"
 #include "router/router.h"
+#include "router/sharded/session_services.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -24,7 +24,7 @@ namespace ostraka::router {
 
 class OrderedSession final : public Session {
  public:
-  OrderedSession(std::unique_ptr<Session> inner, Coordinator& coordinator);
+  OrderedSession(std::unique_ptr<Session> inner, SessionServices& services);
   ~OrderedSession() override;
 
   void submit(Call& call) override;
@@ -68,7 +68,7 @@ class OrderedSession final : public Session {
   void end_run(const std::vector<QueuedCall>& run, const base::Result<base::ByteView>& results);
   void fail_queued(const base::Error& error);
 
-  Coordinator& coordinator_;
+  SessionServices& services_;
   ShardedContext& context_;
   std::deque<QueuedCall> queue_;
   std::size_t queued_bytes_ = 0;

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "codec/operation.h"
-#include "router/internal/scatter.h"
+#include "router/sharded/scatter.h"
 
 #include <cstddef>
 #include <string>

@@ -10,9 +10,9 @@
 #include "peer/transport.h"
 #include "port/executor.h"
 #include "router/cluster_router.h"
-#include "router/internal/command_route.h"
 #include "router/node_router.h"
 #include "router/shard_map.h"
+#include "router/sharded/command_route.h"
 
 #include <cstddef>
 #include <map>

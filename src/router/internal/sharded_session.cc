@@ -4,8 +4,7 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "codec/result_value.h"
-#include "router/internal/command_run.h"
-#include "router/internal/commit_wait.h"
+#include "router/sharded/commit_wait.h"
 
 #include <algorithm>
 #include <utility>
@@ -142,7 +141,7 @@ void ShardedSession::start(RoutedCall& routed, bool in_turn) {
   routed.shard = route->shard;
   routed.walks = route->walks;
   if (route->several && routed.scattered == nullptr && needs_transaction(*routed.call, *route) &&
-      coordinator_.is_available()) {
+      services_.has_transactions()) {
     routed.runs_alone = true;
   }
   if (!routed.runs_alone && (route->several || (route->draws && routed.call->read_only))) {

@@ -8,11 +8,11 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "router/internal/coordinator.h"
-#include "router/internal/routed_call.h"
 #include "router/internal/shard_routers.h"
-#include "router/internal/sharded_context.h"
 #include "router/router.h"
+#include "router/sharded/routed_call.h"
+#include "router/sharded/session_services.h"
+#include "router/sharded/sharded_context.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -24,8 +24,8 @@ namespace ostraka::router {
 
 class ShardedSession {
  public:
-  explicit ShardedSession(Coordinator& coordinator)
-      : coordinator_(coordinator), context_(coordinator.context) {}
+  explicit ShardedSession(SessionServices& services)
+      : services_(services), context_(services.context) {}
   ShardedSession(const ShardedSession&) = delete;
   ShardedSession& operator=(const ShardedSession&) = delete;
   // Completes what is in flight with `cancelled`.
@@ -93,7 +93,7 @@ class ShardedSession {
 
   static constexpr std::size_t kWindowOpen = ~std::size_t{0};
 
-  Coordinator& coordinator_;
+  SessionServices& services_;
   ShardedContext& context_;
   std::vector<std::unique_ptr<Branch>> branches_;  // with something in flight; by shard
   RoutedCall* first_ = nullptr;

@@ -1,7 +1,6 @@
 // Calls that meet the claims of transactions over shards, and calls that are such transactions.
 #include "codec/result_value.h"
 #include "codec/transaction.h"
-#include "router/internal/command_run.h"
 #include "router/internal/sharded_session.h"
 
 #include <algorithm>
@@ -52,8 +51,8 @@ base::Buffer ShardedSession::keep_order(Branch& branch, const RoutedCall& routed
                            .number = static_cast<std::int64_t>(routed.horizon->version)},
                           command.view()));
   }
-  return follows && coordinator_.is_available() ? as_follower(command.view(), order.refusals)
-                                                : std::move(command);
+  return follows && services_.has_transactions() ? as_follower(command.view(), order.refusals)
+                                                 : std::move(command);
 }
 
 bool ShardedSession::is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results) {
@@ -132,8 +131,8 @@ void ShardedSession::run_alone(RoutedCall& routed) {
   if (walk_ != nullptr) {
     walk_->blocked |= routed.keys;
   }
-  routed.run =
-      std::make_shared<CommandRun>(coordinator_, routed, [this, &routed](const Answer& answer) {
+  routed.run = services_.transactions.make_command_transaction(
+      routed, [this, &routed](const Answer& answer) {
         routed.sent = false;
         --holding_up_;
         finish(routed, view_of(answer));

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "model/ids.h"
-#include "router/internal/sharded_context.h"
+#include "router/sharded/sharded_context.h"
 #include "router/waiter.h"
 
 #include <cstddef>

@@ -2,7 +2,6 @@
 
 #include "codec/operation.h"
 #include "codec/transaction.h"
-#include "router/internal/two_phases.h"
 
 #include <algorithm>
 #include <optional>
@@ -67,9 +66,9 @@ bool add_to_run(const Call& call, model::KeyspaceId keyspace, RunTotals& totals)
 
 }  // namespace
 
-std::size_t length_of_write_run(Coordinator& coordinator, const std::deque<QueuedCall>& queue,
+std::size_t length_of_write_run(SessionServices& services, const std::deque<QueuedCall>& queue,
                                 std::size_t values_max) {
-  ShardedContext& context = coordinator.context;
+  ShardedContext& context = services.context;
   const base::ByteView first = queue.front().call->command.view();
   const model::KeyspaceId keyspace = codec::first_keyspace(first);
   // A full disk still takes removals, unless they are combined with other writes.
@@ -94,7 +93,7 @@ std::size_t length_of_write_run(Coordinator& coordinator, const std::deque<Queue
     }
     if (route->several || (i > 0 && route->shard != shard)) {
       // A shard without a leader must not fail the commands in front of its own.
-      if (!coordinator.is_available() || coordinator.shards.at(route->shard).leader().is_none()) {
+      if (!services.has_transactions() || services.shards.at(route->shard).leader().is_none()) {
         break;
       }
       shard_changes += route->several ? kShardChangesForTransaction : 1;

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "base/time.h"
-#include "router/internal/coordinator.h"
 #include "router/router.h"
+#include "router/sharded/session_services.h"
 
 #include <cstddef>
 #include <deque>
@@ -22,7 +22,7 @@ struct QueuedCall {
 
 // How many calls at the front of `queue`, which begins with a write, form one run: at least one.
 // At most `values_max` of their operations return stored values, whose size is not known yet.
-[[nodiscard]] std::size_t length_of_write_run(Coordinator& coordinator,
+[[nodiscard]] std::size_t length_of_write_run(SessionServices& services,
                                               const std::deque<QueuedCall>& queue,
                                               std::size_t values_max);
 

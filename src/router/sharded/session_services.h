@@ -1,0 +1,40 @@
+// The parts of a ClusterRouter that all of its sessions use.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "kv/state_machine.h"
+#include "model/cluster_version.h"
+#include "router/cluster_router.h"
+#include "router/sharded/async_calls.h"
+#include "router/sharded/sharded_context.h"
+#include "router/transaction_layer.h"
+
+namespace ostraka::router {
+
+class SessionServices {
+ public:
+  SessionServices(const TransactionHost& host, TransactionLayer& layer)
+      : context(host.context), shards(host.shards), errands(host.errands), transactions(layer) {}
+
+  // Whether all members support cross-shard transactions. The cluster version never decreases, so
+  // a positive answer is cached.
+  [[nodiscard]] bool has_transactions() { return has_transactions_ || check_cluster_version(); }
+
+  ShardedContext& context;
+  ShardAccess& shards;
+  Errands& errands;
+  TransactionLayer& transactions;
+
+ private:
+  [[nodiscard]] bool check_cluster_version() {
+    const kv::StateMachine* const home = shards.at(context.options.shard).state();
+    has_transactions_ =
+        home != nullptr && home->cluster_version() >= model::kClusterVersionTransactions;
+    return has_transactions_;
+  }
+
+  bool has_transactions_ = false;
+};
+
+}  // namespace ostraka::router

@@ -1,0 +1,71 @@
+// What the sessions of a ClusterRouter share: the map, the routers, the bounds, and the attention
+// that calls get which cannot be sent yet.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/time.h"
+#include "port/executor.h"
+#include "router/node_router.h"
+#include "router/shard_map.h"
+#include "router/sharded/command_route.h"
+#include "router/sharded/routed_call.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <vector>
+
+namespace ostraka::router {
+
+class ShardRouters;
+
+class ShardedContext {
+ public:
+  ShardedContext(port::Executor& executor_ref, ShardRouters& routers_ref, RouterLoad& load_ref,
+                 const RouterOptions& given);
+  ShardedContext(const ShardedContext&) = delete;
+  ShardedContext& operator=(const ShardedContext&) = delete;
+  ~ShardedContext() { *alive_ = nullptr; }
+
+  void set_map(std::shared_ptr<const ShardMap> now);
+  [[nodiscard]] const ShardMap& map() const { return *map_; }
+  [[nodiscard]] bool has_keyspaces() const { return !map_->directory().keyspaces.empty(); }
+  // One more whenever keys may be elsewhere than before.
+  [[nodiscard]] std::uint64_t map_number() const { return map_number_; }
+  [[nodiscard]] bool stopped() const { return stopped_; }
+  // Ends everything.
+  void stop();
+
+  // The session has calls that wait: they are looked at in the end of this turn, and when it says.
+  void attend(ShardedSession& session);
+  void forget(ShardedSession& session);
+
+  [[nodiscard]] RoutedCall& take_call();
+  void give_back(RoutedCall& call) { free_.push_back(&call); }
+
+  port::Executor& executor;
+  ShardRouters& routers;
+  RouterLoad& load;  // of the whole node
+  const RouterOptions options;
+  RouteFinder finder;
+  RouterCounters counters;  // of calls that no shard has seen
+
+ private:
+  void request_look();
+  void look();
+
+  std::shared_ptr<const ShardMap> map_ = std::make_shared<const ShardMap>();
+  std::uint64_t map_number_ = 1;
+  bool stopped_ = false;
+  std::vector<ShardedSession*> attended_;  // null: gone
+  bool look_requested_ = false;
+  std::unique_ptr<port::Timer> timer_;
+  std::deque<RoutedCall> pool_;
+  std::vector<RoutedCall*> free_;
+  // Outlived by closures in the executor's queue.
+  std::shared_ptr<ShardedContext*> alive_;
+};
+
+}  // namespace ostraka::router

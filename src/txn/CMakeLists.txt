@@ -1,0 +1,60 @@
+ostraka_module(
+  NAME txn
+  LAYER 4a
+  SOURCES
+    buffer/buffered_command.cc
+    buffer/cross_shard.cc
+    buffer/cross_shard_elements.cc
+    buffer/cross_shard_run.cc
+    buffer/cross_shard_scripts.cc
+    buffer/cross_shard_streams.cc
+    buffer/cross_shard_values.cc
+    buffer/interactive_transaction.cc
+    buffer/keyspace_operations.cc
+    buffer/keyspace_scan.cc
+    buffer/keyspace_swap.cc
+    buffer/txn_buffer.cc
+    buffer/txn_buffer_commit.cc
+    command_run.cc
+    commit/commit_batcher.cc
+    commit/parallel_commit.cc
+    commit/round.cc
+    commit/two_phase_commit.cc
+    coordinator.cc
+    locks/key_locks.cc
+    locks/keyspace_flush.cc
+    locks/lock_acquisition.cc
+    locks/shard_lock.cc
+    recovery.cc
+    snapshot/every_shard.cc
+    snapshot/snapshot.cc
+    snapshot/snapshot_timestamp.cc
+    transaction_layer.cc
+  HEADERS
+    transaction_layer.h
+  INTERNAL_HEADERS
+    buffer/cross_shard.h
+    buffer/cross_shard_run.h
+    buffer/cross_shard_scripts.h
+    buffer/interactive_transaction.h
+    buffer/keyspace_scan.h
+    buffer/keyspace_swap.h
+    buffer/txn_buffer.h
+    command_run.h
+    commit/commit_batcher.h
+    commit/committed_results.h
+    commit/parallel_commit.h
+    commit/prepare_timestamps.h
+    commit/round.h
+    commit/two_phase_commit.h
+    coordinator.h
+    locks/key_locks.h
+    locks/keyspace_flush.h
+    locks/lock_acquisition.h
+    locks/shard_lock.h
+    recovery.h
+    snapshot/every_shard.h
+    snapshot/snapshot.h
+    snapshot/snapshot_timestamp.h
+  DEPS base model port codec kv router
+  TESTS commit/committed_results_test.cc)

@@ -1,0 +1,132 @@
+// A whole command in a workspace: its guards first, then its operations in order, as many at once
+// as have one key each.
+#include "base/planted_bug.h"
+#include "codec/result_value.h"
+#include "router/sharded/commit_wait.h"
+#include "txn/buffer/cross_shard.h"
+#include "txn/buffer/txn_buffer.h"
+#include "txn/snapshot/snapshot.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+bool goes_alone(const codec::Operation& operation) {
+  return has_several_keys(operation) || operation.code == codec::OpCode::run_script ||
+         codec::is_about_many(operation.code);
+}
+
+class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspace> {
+ public:
+  CommandInWorkspace(std::shared_ptr<Workspace> workspace, base::Buffer command,
+                     std::vector<codec::Operation> operations, router::OnAnswer done)
+      : workspace_(std::move(workspace)),
+        command_(std::move(command)),
+        operations_(std::move(operations)),
+        done_(std::move(done)) {}
+
+  void judge_guards() {
+    std::vector<codec::Operation> guards;
+    for (codec::Operation& operation : operations_) {
+      if (codec::is_guard(operation.code)) {
+        guards.push_back(std::exchange(operation, {.code = codec::OpCode::touch}));
+      }
+    }
+    if (guards.empty() && !operations_.empty()) {
+      go_on();
+      return;
+    }
+    workspace_->perform(guards, [self = shared_from_this()](const Answers& answers) {
+      if (!answers.has_value()) {
+        self->done_(std::unexpected(answers.error()));
+        return;
+      }
+      const auto failed = std::ranges::find_if_not(*answers, codec::begins_with_nil);
+      failed == answers->end() ? self->go_on() : self->done_(*failed);
+    });
+  }
+
+ private:
+  void go_on() {
+    const auto first = operations_.begin() + static_cast<std::ptrdiff_t>(next_);
+    if (first == operations_.end()) {
+      done_(std::move(results_));
+      return;
+    }
+    if (goes_alone(*first)) {
+      ++next_;
+      perform_alone(*first, [self = shared_from_this()](const router::Answer& answer) {
+        self->take(answer.has_value() ? Answers(std::vector{*answer})
+                                      : std::unexpected(answer.error()));
+      });
+      return;
+    }
+    const auto end = std::find_if(first, operations_.end(), goes_alone);
+    next_ += static_cast<std::size_t>(end - first);
+    workspace_->perform(
+        {first, end}, [self = shared_from_this()](const Answers& answers) { self->take(answers); });
+  }
+
+  void perform_alone(const codec::Operation& operation, router::OnAnswer done) {
+    if (codec::is_about_many(operation.code)) {
+      workspace_->perform_about_many(operation, std::move(done));
+    } else if (has_several_keys(operation)) {
+      perform_apart(workspace_, operation, std::move(done));
+    } else {
+      workspace_->coordinator().scripts.run(workspace_, operation, std::move(done));
+    }
+  }
+
+  void take(const Answers& answers) {
+    if (!answers.has_value()) {
+      workspace_->fail(answers.error());
+      done_(std::unexpected(answers.error()));
+      return;
+    }
+    for (const std::string& answer : *answers) {
+      results_ += answer;
+    }
+    go_on();
+  }
+
+  const std::shared_ptr<Workspace> workspace_;
+  const base::Buffer command_;
+  std::vector<codec::Operation> operations_;  // of it; guards that were judged are no more
+  router::OnAnswer done_;
+  std::size_t next_ = 0;
+  std::string results_;
+};
+
+}  // namespace
+
+void Workspace::execute(base::Buffer command, router::OnAnswer done) {
+  auto operations = codec::operations_of(command.view());
+  if (!operations.has_value()) {
+    fail(operations.error());  // the empty command tells it
+  }
+  const base::Duration wait = commit_wait_left(command.view());
+  const auto run = std::make_shared<CommandInWorkspace>(
+      shared_from_this(), std::move(command),
+      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done));
+  if (wait > base::Duration()) {
+    coordinator_.errands.after(wait, [run] { run->judge_guards(); });
+  } else {
+    run->judge_guards();
+  }
+}
+
+// Before the first look, not before the commit: meanwhile no key of it is held, or can change.
+base::Duration Workspace::commit_wait_left(base::ByteView command) const {
+  const bool is_at_a_time = terms_.snapshot != nullptr && terms_.snapshot->is_of_client();
+  if (!terms_.began.has_value() || is_at_a_time ||
+      planted(base::PlantedBug::router_transaction_does_not_wait)) {
+    return {};
+  }
+  const router::ShardedContext& context = coordinator_.context;
+  return *terms_.began + router::commit_wait_of(context.map(), command) - context.executor.now();
+}
+
+}  // namespace ostraka::txn

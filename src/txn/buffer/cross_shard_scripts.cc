@@ -1,0 +1,238 @@
+#include "txn/buffer/cross_shard_scripts.h"
+
+#include "codec/result_value.h"
+#include "port/script.h"
+#include "txn/buffer/txn_buffer.h"
+#include "txn/locks/key_locks.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+// What a script computes before it pauses by itself.
+constexpr base::Duration kSlice = base::Duration::milliseconds(1);
+// So many commands count as a slice, too: those that this node answers itself take no waiting.
+constexpr std::int64_t kCommandsOfSlice = 100;
+// Between two slices, however many scripts compute: the node has other work, too.
+constexpr base::Duration kBetweenSlices = base::Duration::microseconds(50);
+// SCRIPT KILL is meant for one that hangs, not for those that wait for a shard at that moment.
+constexpr base::Duration kKillableAfter = base::Duration::milliseconds(100);
+// An answer that takes longer was held up. Shorter ones are what an endless script consists of.
+constexpr base::Duration kHeldUpAfter = base::Duration::milliseconds(100);
+
+}  // namespace
+
+// Only its SpreadScripts keep it alive: a script that has paused must go before its interpreter.
+class SpreadScripts::Run final : public port::ScriptState,
+                                 public std::enable_shared_from_this<Run> {
+ public:
+  Run(SpreadScripts& owner, std::shared_ptr<Workspace> workspace, const codec::Operation& script,
+      router::OnAnswer done)
+      : owner_(owner), workspace_(std::move(workspace)), script_(script), done_(std::move(done)) {}
+
+  void go_on() {
+    if (const std::optional<base::Error> reason = reason_to_end()) {
+      end(std::unexpected(*reason));
+      return;
+    }
+    if (run_ == nullptr) {
+      began_ = owner_.context_.executor.now();
+      log_time_ = base::WallTime::from_milliseconds(workspace_->coordinator().log_time_ms());
+      run_ = owner_.context_.options.scripts->begin(script_.keyspace, script_.value, *this);
+    }
+    const base::Duration time_max = owner_.context_.options.script_time_max;
+    if (!is_killed_ && age() >= time_max && held_up_ >= time_max / 2) {
+      const base::Error waited{base::ErrorCode::conflict,
+                               "a script waited for shards for too long"};
+      workspace_->fail(waited);
+      end(std::unexpected(waited));
+    } else if (is_killed_ || age() >= time_max) {
+      end_undone(is_killed_ ? "it was killed" : "it ran for too long");
+    } else if (run_->advance()) {
+      std::string results;
+      codec::ResultWriter(results).bytes(run_->take_answer());
+      end(std::move(results));
+    } else if (!is_waiting_) {
+      end_slice();
+    }
+  }
+
+  bool kill() {
+    is_killed_ = run_ != nullptr && age() >= kKillableAfter;
+    return is_killed_;
+  }
+
+  base::Status execute(base::ByteView command, std::string& results) override {
+    if (results_.has_value()) {
+      results.append(*results_);
+      results_.reset();
+    } else if (!std::exchange(is_waiting_, true)) {
+      // Not from here: this is the script's stack, which may be gone before the shard answers.
+      owner_.errands_.soon([weak = weak_from_this(), sent = std::string(command)]() mutable {
+        if (const std::shared_ptr<Run> self = weak.lock()) {
+          self->send(base::Buffer::take(std::move(sent)));
+        }
+      });
+    }
+    return {};
+  }
+  [[nodiscard]] base::WallTime log_time() const override { return log_time_; }
+  [[nodiscard]] bool has_written() const override { return workspace_->has_written(); }
+  [[nodiscard]] bool is_over_shards() const override { return true; }
+  [[nodiscard]] bool locks_before(std::int64_t since) const {
+    return workspace_->locks() != nullptr && workspace_->locks()->since() <= since;
+  }
+  [[nodiscard]] bool is_waiting() const override { return is_waiting_; }
+
+ private:
+  void send(base::Buffer command) {
+    sent_at_ = owner_.context_.executor.now();
+    workspace_->execute(std::move(command), [weak = weak_from_this()](router::Answer answer) {
+      const std::shared_ptr<Run> self = weak.lock();
+      if (self == nullptr) {
+        return;
+      }
+      if (!answer.has_value()) {
+        self->end(std::move(answer));  // no pcall may catch it
+        return;
+      }
+      const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
+      self->held_up_ = self->held_up_ + (waited >= kHeldUpAfter ? waited : base::Duration());
+      self->results_ = *std::move(answer);
+      self->is_waiting_ = false;
+      if (++self->commands_ % kCommandsOfSlice == 0) {
+        self->end_slice();
+      } else {
+        self->go_on();
+      }
+    });
+  }
+
+  void end_slice() {
+    ++slices_;
+    owner_.go_on_later(weak_from_this());
+  }
+
+  [[nodiscard]] std::optional<base::Error> reason_to_end() const {
+    if (owner_.context_.options.scripts == nullptr) {
+      return base::Error{base::ErrorCode::unsupported, "this node runs no scripts"};
+    }
+    if (workspace_->attempt().is_abandoned) {
+      return base::Error{base::ErrorCode::cancelled, {}};
+    }
+    return owner_.errands_.reason_to_end(workspace_->attempt().deadline);
+  }
+
+  // In the simulator no time passes while a script computes.
+  [[nodiscard]] base::Duration age() const {
+    return std::max(owner_.context_.executor.now() - began_, kSlice * slices_);
+  }
+
+  void end_undone(base::ByteView why) {
+    workspace_->fail({base::ErrorCode::invalid_argument, "a script of it was ended"});
+    std::string results;
+    codec::ResultWriter(results).failure(codec::Failure::script_ended, why);
+    end(std::move(results));
+  }
+
+  // Whoever has called holds it.
+  void end(router::Answer answer) {
+    run_.reset();
+    owner_.remove(*this);
+    done_(std::move(answer));
+  }
+
+  SpreadScripts& owner_;
+  const std::shared_ptr<Workspace> workspace_;
+  const codec::Operation script_;
+  router::OnAnswer done_;
+  base::Instant began_;
+  base::Instant sent_at_;
+  base::Duration held_up_;
+  base::WallTime log_time_;
+  std::int64_t slices_ = 0;
+  std::int64_t commands_ = 0;
+  bool is_waiting_ = false;
+  bool is_killed_ = false;
+  std::optional<std::string> results_;    // that it has waited for
+  std::unique_ptr<port::ScriptRun> run_;  // last: it uses the others
+};
+
+void SpreadScripts::run(std::shared_ptr<Workspace> workspace, const codec::Operation& script,
+                        router::OnAnswer done) {
+  const KeyLocks* const locks = workspace->locks();
+  auto run = std::make_shared<Run>(*this, std::move(workspace), script, std::move(done));
+  if (locks == nullptr) {
+    waiting_.push_back(std::move(run));
+  } else {
+    waiting_with_locks_.emplace(locks->since(), std::move(run));
+  }
+  admit();
+}
+
+void SpreadScripts::admit() {
+  if (!waiting_.empty() && running_.size() < kRunningMax) {
+    start(std::move(waiting_.front()));
+    waiting_.pop_front();
+  }
+  if (const auto oldest = waiting_with_locks_.begin();
+      oldest != waiting_with_locks_.end() && has_place_for(oldest->first)) {
+    start(std::move(oldest->second));
+    waiting_with_locks_.erase(oldest);
+  }
+}
+
+// All that run may be waiting for a key that this one has.
+bool SpreadScripts::has_place_for(std::int64_t since) const {
+  return running_.size() < kRunningMax ||
+         (running_.size() < 2 * kRunningMax &&
+          std::ranges::none_of(
+              running_,
+              [since](const std::shared_ptr<Run>& run) { return run->locks_before(since); }));
+}
+
+void SpreadScripts::start(std::shared_ptr<Run> run) {
+  running_.push_back(std::move(run));
+  errands_.soon([run = running_.back()->weak_from_this()] {
+    if (const std::shared_ptr<Run> admitted = run.lock()) {
+      admitted->go_on();
+    }
+  });
+}
+
+void SpreadScripts::remove(const Run& run) {
+  std::erase_if(running_, [&run](const std::shared_ptr<Run>& each) { return each.get() == &run; });
+  admit();
+}
+
+void SpreadScripts::go_on_later(std::weak_ptr<Run> run) {
+  computing_.push_back(std::move(run));
+  if (computing_.size() == 1) {
+    errands_.after(kBetweenSlices, [this] { go_on_with_next(); });
+  }
+}
+
+// It keeps its place while it computes, so that the next pause begins behind its slice.
+void SpreadScripts::go_on_with_next() {
+  if (const std::shared_ptr<Run> run = computing_.front().lock()) {
+    run->go_on();
+  }
+  computing_.pop_front();
+  if (!computing_.empty()) {
+    errands_.after(kBetweenSlices, [this] { go_on_with_next(); });
+  }
+}
+
+bool SpreadScripts::kill() {
+  bool any = false;
+  for (const std::shared_ptr<Run>& run : running_) {
+    any = run->kill() || any;
+  }
+  return any;
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,133 @@
+#include "txn/buffer/interactive_transaction.h"
+
+#include "txn/buffer/txn_buffer.h"
+#include "txn/locks/key_locks.h"
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+// Longer than the keys of a node that died stay staged: its client would only have to begin again.
+constexpr base::Duration kOpenPatience = base::Duration::milliseconds(2 * codec::kClaimLeaseMs);
+
+class OpenTransaction final : public router::Transaction {
+ public:
+  OpenTransaction(Coordinator& coordinator, std::shared_ptr<Snapshot> snapshot)
+      : workspace_(std::make_shared<Workspace>(
+            coordinator, coordinator.begin_attempt({}),
+            Workspace::Terms{.patience = kOpenPatience,
+                             .snapshot = std::move(snapshot),
+                             .began = coordinator.context.executor.now()})) {}
+  OpenTransaction(Coordinator& coordinator, const std::shared_ptr<Attempt>& attempt,
+                  std::int64_t since, std::shared_ptr<router::Seniority> seniority)
+      : seniority_(std::move(seniority)),
+        locks_(std::make_shared<KeyLocks>(coordinator, attempt, since)),
+        workspace_(std::make_shared<Workspace>(
+            coordinator, attempt,
+            Workspace::Terms{.patience = kOpenPatience,
+                             .locks = locks_,
+                             .began = coordinator.context.executor.now()})) {}
+  OpenTransaction(const OpenTransaction&) = delete;
+  OpenTransaction& operator=(const OpenTransaction&) = delete;
+  ~OpenTransaction() override {
+    *alive_ = nullptr;
+    workspace_->attempt().is_abandoned = true;
+    if (locks_ != nullptr) {
+      locks_->release();
+    }
+    for (const Queued& queued : std::exchange(queue_, {})) {
+      queued.call->complete(base::fail(base::ErrorCode::cancelled));
+    }
+  }
+
+  void submit(router::Call& call) override { add({.call = &call, .commits = false}); }
+  void commit(router::Call& call) override { add({.call = &call, .commits = true}); }
+  [[nodiscard]] std::size_t in_flight() const override { return queue_.size(); }
+
+ private:
+  struct Queued {
+    router::Call* call;
+    bool commits;
+  };
+
+  void add(Queued queued) {
+    if (workspace_->coordinator().context.stopped()) {
+      queued.call->complete(base::fail(base::ErrorCode::shutting_down));
+      return;
+    }
+    queue_.push_back(queued);
+    if (queue_.size() == 1) {
+      start_first();
+    }
+  }
+
+  void start_first() {
+    const Queued& first = queue_.front();
+    workspace_->attempt().deadline = first.call->deadline;
+    if (locks_ != nullptr) {
+      locks_->on_command_begun();
+      if (first.commits) {
+        locks_->leave_to_commit();
+      }
+    }
+    if (!first.commits) {
+      workspace_->execute(first.call->command, [alive = alive_](const router::Answer& answer) {
+        if (*alive != nullptr) {
+          (*alive)->end_first(router::view_of(answer));
+        }
+      });
+      return;
+    }
+    workspace_->commit([alive = alive_](const base::Status& status) {
+      if (*alive != nullptr) {
+        (*alive)->end_first(status.has_value() ? base::Result<base::ByteView>()
+                                               : std::unexpected(status.error()));
+      }
+    });
+  }
+
+  // Who hears of its call may end the transaction: that comes last.
+  void end_first(const base::Result<base::ByteView>& results) {
+    const Queued ended = queue_.front();
+    queue_.pop_front();
+    const bool has_lost = !results.has_value() && results.error().code == base::ErrorCode::conflict;
+    if (ended.commits && has_lost) {
+      ++workspace_->coordinator().context.counters.conflicts;
+    }
+    if (locks_ != nullptr) {
+      locks_->on_command_ended();
+      seniority_->since = has_lost ? std::optional(locks_->since()) : std::nullopt;
+    }
+    if (!queue_.empty()) {
+      start_first();
+    }
+    ended.call->complete(results);
+  }
+
+  const std::shared_ptr<router::Seniority> seniority_;  // both or none
+  const std::shared_ptr<KeyLocks> locks_;
+  const std::shared_ptr<Workspace> workspace_;
+  std::deque<Queued> queue_;  // the first one is under way
+  // Outlived by the closures of the workspace.
+  const std::shared_ptr<OpenTransaction*> alive_ = std::make_shared<OpenTransaction*>(this);
+};
+
+}  // namespace
+
+std::unique_ptr<router::Transaction> open_transaction(Coordinator& coordinator,
+                                                      std::shared_ptr<Snapshot> snapshot) {
+  return std::make_unique<OpenTransaction>(coordinator, std::move(snapshot));
+}
+
+std::unique_ptr<router::Transaction> open_locking(Coordinator& coordinator,
+                                                  std::shared_ptr<router::Seniority> seniority) {
+  const std::int64_t since = seniority->since.value_or(coordinator.next_rank());
+  return std::make_unique<OpenTransaction>(coordinator, coordinator.begin_attempt({}), since,
+                                           std::move(seniority));
+}
+
+}  // namespace ostraka::txn

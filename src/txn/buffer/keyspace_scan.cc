@@ -1,0 +1,218 @@
+#include "txn/buffer/keyspace_scan.h"
+
+#include "base/glob.h"
+#include "base/prng.h"
+#include "codec/position.h"
+#include "codec/result_value.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::txn {
+namespace {
+
+// What one shard examines at a time.
+constexpr std::int64_t kScanStepKeys = 1000;
+constexpr std::int64_t kCountStepKeys = 100'000;
+// Besides one for each shard. Beyond, the answer says where it would go on, as that of one shard.
+constexpr std::size_t kWalkStepsMax = 200;
+
+class WalkInWorkspace : public std::enable_shared_from_this<WalkInWorkspace> {
+ public:
+  WalkInWorkspace(std::shared_ptr<Workspace> workspace, const codec::Operation& walk,
+                  router::OnAnswer done)
+      : workspace_(std::move(workspace)), walk_(walk), done_(std::move(done)), next_(walk.key) {
+    const router::ShardMap& map = workspace_->coordinator().context.map();
+    const auto shards = map.shards(walk.keyspace);
+    if (const model::KeyspaceRecord* const record = map.keyspace(walk.keyspace)) {
+      partition_ = record->partition;
+    }
+    const bool is_one_step = !draws() && walk.number > 0 && walk.number != codec::kAllAtOnce;
+    steps_left_ = is_one_step ? 1 : shards.size() + kWalkStepsMax;
+    if (draws() && !shards.empty()) {
+      next_ = shards[prng_.below(shards.size())].bounds.lower;
+    }
+    from_ = next_;
+  }
+
+  void step() {
+    --steps_left_;
+    page_from_ = std::exchange(next_, {});
+    if (workspace_->has_emptied(walk_.keyspace)) {
+      put_right();
+      return;
+    }
+    ask({page()}, &Workspace::look_past_writes, &WalkInWorkspace::take_page);
+  }
+
+ private:
+  using Results = std::vector<std::string>;
+  using Ask = void (Workspace::*)(const std::vector<codec::Operation>&, OnAnswers);
+
+  [[nodiscard]] bool counts() const { return walk_.code == codec::OpCode::count; }
+  [[nodiscard]] std::int64_t step_keys() const { return counts() ? kCountStepKeys : kScanStepKeys; }
+  [[nodiscard]] bool draws() const { return walk_.code == codec::OpCode::random_key; }
+  [[nodiscard]] std::string position_of(base::ByteView key) const {
+    std::string position;
+    codec::append_position(position, partition_, key);
+    return position;
+  }
+
+  [[nodiscard]] codec::Operation page() const {
+    codec::Operation step = walk_;
+    step.key = page_from_;
+    if (draws()) {
+      step = {.code = codec::OpCode::scan, .keyspace = walk_.keyspace, .key = page_from_};
+    }
+    step.number = step.number > 0 ? std::min(step.number, step_keys()) : step_keys();
+    return step;
+  }
+
+  void ask(const std::vector<codec::Operation>& operations, Ask how,
+           void (WalkInWorkspace::*then)(const Results&)) {
+    ((*workspace_).*how)(operations, [self = shared_from_this(), then](const Answers& answers) {
+      if (answers.has_value()) {
+        ((*self).*then)(*answers);
+      } else {
+        self->done_(std::unexpected(answers.error()));
+      }
+    });
+  }
+
+  void take_page(const Results& answers) {
+    codec::ResultReader reader(answers.front());
+    codec::ResultValue value;
+    if (reader.take(value) && value.kind == codec::ValueKind::array && reader.take(value)) {
+      next_ = value.bytes;
+      static_cast<void>(reader.take(value));
+    }
+    codec::Operation check = page();
+    check.code = codec::OpCode::check_keys;
+    check.flags = counts() ? codec::kCheckCount : check.flags;
+    check.key2 = next_.empty() ? check.key2 : next_;
+    check.number = value.kind == codec::ValueKind::integer ? value.integer : 0;
+    count_ += check.number;
+    while (!counts() && reader.take(value)) {
+      keys_.emplace(position_of(value.bytes), value.bytes);
+      check.number = static_cast<std::int64_t>(static_cast<std::uint64_t>(check.number) +
+                                               codec::weight_of_key(check, value.bytes));
+    }
+    workspace_->rely_on(check, counts() ? check.number : page().number);
+    put_right();
+  }
+
+  void put_right() {
+    const base::ByteView end = next_.empty() ? walk_.key2 : base::ByteView(next_);
+    written_ = workspace_->written_in(walk_.keyspace);
+    std::erase_if(written_, [&](base::ByteView key) {
+      const std::string position = position_of(key);
+      return position < page_from_ || (!end.empty() && position >= end);
+    });
+    if (counts() && !written_.empty() && !workspace_->has_emptied(walk_.keyspace)) {
+      ask(types_of_written(), &Workspace::look_past_writes, &WalkInWorkspace::take_counted);
+    } else {
+      ask(types_of_written(), &Workspace::perform, &WalkInWorkspace::take_written);
+    }
+  }
+
+  [[nodiscard]] std::vector<codec::Operation> types_of_written() const {
+    std::vector<codec::Operation> operations;
+    operations.reserve(written_.size());
+    for (const base::ByteView key : written_) {
+      operations.push_back(
+          {.code = codec::OpCode::type_of, .keyspace = walk_.keyspace, .key = key});
+    }
+    return operations;
+  }
+
+  void take_counted(const Results& types) {
+    for (std::size_t i = 0; i < written_.size(); ++i) {
+      const int was_counted = codec::begins_with_nil(types[i]) ? 0 : 1;
+      count_ -= was_counted;
+      workspace_->rely_on({.code = codec::OpCode::check_keys,
+                           .keyspace = walk_.keyspace,
+                           .flags = codec::kCheckCount,
+                           .number = was_counted,
+                           .key = written_[i],
+                           .key2 = std::string(written_[i]) + '\0'},
+                          1);
+    }
+    ask(types_of_written(), &Workspace::perform, &WalkInWorkspace::take_written);
+  }
+
+  void take_written(const Results& types) {
+    for (std::size_t i = 0; i < written_.size(); ++i) {
+      codec::ResultValue type;
+      const bool is_there =
+          codec::ResultReader(types[i]).take(type) && type.kind == codec::ValueKind::integer;
+      count_ += is_there ? 1 : 0;
+      keys_.erase(position_of(written_[i]));
+      if (is_there && !counts() &&
+          ((walk_.flags & codec::kScanOfType) == 0 || type.integer == walk_.number2) &&
+          (walk_.value.empty() || base::glob_matches(walk_.value, written_[i]))) {
+        keys_.emplace(position_of(written_[i]), written_[i]);
+      }
+    }
+    go_on();
+  }
+
+  // A key at random is one of the first page that has any, from a shard at random on.
+  void go_on() {
+    const bool wraps = draws() && next_.empty() && !std::exchange(from_, {}).empty();
+    if ((wraps || !next_.empty()) && steps_left_ > 0 && (!draws() || keys_.empty())) {
+      step();
+      return;
+    }
+    std::string results;
+    codec::ResultWriter out(results);
+    if (draws()) {
+      const auto drawn = static_cast<std::ptrdiff_t>(keys_.empty() ? 0 : prng_.below(keys_.size()));
+      keys_.empty() ? out.nil() : out.bytes(std::next(keys_.begin(), drawn)->second);
+    } else {
+      answer(out);
+    }
+    done_(std::move(results));
+  }
+
+  void answer(codec::ResultWriter& out) const {
+    if (!counts() || !next_.empty()) {
+      out.array(2);
+      next_.empty() ? out.nil() : out.bytes(next_);
+    }
+    if (counts()) {
+      out.integer(count_);
+      return;
+    }
+    out.array(static_cast<std::uint32_t>(keys_.size()));
+    for (const auto& [position, key] : keys_) {
+      out.bytes(key);
+    }
+  }
+
+  const std::shared_ptr<Workspace> workspace_;
+  const codec::Operation walk_;
+  router::OnAnswer done_;
+  model::Partition partition_ = model::Partition::range;
+  base::Prng prng_{static_cast<std::uint64_t>(walk_.number)};
+  std::size_t steps_left_ = 0;
+  // Positions: where it began, where the last step did, and where the next one does.
+  std::string from_;
+  std::string page_from_;
+  std::string next_;
+  std::vector<base::ByteView> written_;      // keys of the last step that the workspace has written
+  std::map<std::string, std::string> keys_;  // by position
+  std::int64_t count_ = 0;
+};
+
+}  // namespace
+
+void walk_in_workspace(std::shared_ptr<Workspace> workspace, const codec::Operation& walk,
+                       router::OnAnswer done) {
+  std::make_shared<WalkInWorkspace>(std::move(workspace), walk, std::move(done))->step();
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,18 @@
+// scan, count and random_key in a workspace: what the shards say, put right by what it has written.
+//
+// The keys that the shards have must not change meanwhile: they are sealed, or read as of a moment.
+// Threads: one reactor.
+#pragma once
+
+#include "codec/operation.h"
+#include "txn/buffer/txn_buffer.h"
+
+#include <memory>
+
+namespace ostraka::txn {
+
+// What `walk` points to is kept by `done`. Errors: those of the workspace.
+void walk_in_workspace(std::shared_ptr<Workspace> workspace, const codec::Operation& walk,
+                       router::OnAnswer done);
+
+}  // namespace ostraka::txn

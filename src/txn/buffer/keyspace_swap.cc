@@ -1,0 +1,136 @@
+#include "txn/buffer/keyspace_swap.h"
+
+#include "codec/result_value.h"
+#include "txn/buffer/cross_shard_run.h"
+
+#include <algorithm>
+#include <array>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::txn {
+namespace {
+
+// Of both keyspaces together. All of it has to pass the logs while the seals last.
+constexpr std::size_t kSwappedKeysMax = 20'000;
+constexpr std::size_t kSwappedMegabytesMax = 16;
+constexpr std::size_t kSwappedAtOnce = 1000;
+
+std::string ok_answer() { return {static_cast<char>(codec::ValueKind::ok)}; }
+
+class Swap : public std::enable_shared_from_this<Swap> {
+ public:
+  Swap(std::shared_ptr<Workspace> workspace, std::array<model::KeyspaceId, 2> sides,
+       router::OnAnswer done)
+      : workspace_(std::move(workspace)), sides_(sides), done_(std::move(done)) {}
+
+  // All names first: so a keyspace with too many is refused before any value has travelled.
+  void list_keys() {
+    workspace_->perform_about_many({.code = codec::OpCode::scan,
+                                    .keyspace = sides_.at(side_),
+                                    .number = kSwappedAtOnce,
+                                    .key = position_},
+                                   then(&Swap::take_keys));
+  }
+
+ private:
+  template <typename Value>
+  std::move_only_function<void(base::Result<Value>)> then(void (Swap::*next)(const Value&)) {
+    return [self = shared_from_this(), next](const base::Result<Value>& answer) {
+      answer.has_value() ? ((*self).*next)(*answer) : self->done_(std::unexpected(answer.error()));
+    };
+  }
+
+  void take_keys(const std::string& page) {
+    const std::vector<base::ByteView> parts = results_in(page);
+    for (const base::ByteView key : results_in(parts.at(1))) {
+      keys_.push_back({.keyspace = sides_.at(side_), .key = std::string(first_value(key).bytes)});
+      bytes_ += key.size();
+    }
+    position_ = first_value(parts.at(0)).bytes;
+    if (is_too_large()) {
+      refuse();
+    } else if (!position_.empty() || ++side_ < sides_.size()) {
+      list_keys();
+    } else {
+      fetch_values();
+    }
+  }
+
+  void fetch_values() {
+    std::vector<codec::Operation> looks;
+    for (std::size_t i = values_.size(); i < keys_.size() && looks.size() < kSwappedAtOnce; ++i) {
+      looks.push_back(
+          {.code = codec::OpCode::value_of, .keyspace = keys_[i].keyspace, .key = keys_[i].key});
+    }
+    workspace_->perform(looks, then(&Swap::take_values));
+  }
+
+  void take_values(const std::vector<std::string>& values) {
+    for (const std::string& value : values) {
+      values_.emplace_back(first_value(value).bytes);
+      bytes_ += value.size();
+    }
+    if (is_too_large() || std::ranges::any_of(values, has_failed)) {
+      refuse();
+    } else if (values_.size() < keys_.size()) {
+      fetch_values();
+    } else {
+      write();
+    }
+  }
+
+  void write() {
+    std::vector<codec::Operation> writes;
+    for (std::size_t i = 0; i < keys_.size(); ++i) {
+      if (!values_[i].empty()) {  // else it has expired meanwhile
+        writes.push_back({.code = codec::OpCode::put_value,
+                          .keyspace = keys_[i].keyspace == sides_[0] ? sides_[1] : sides_[0],
+                          .number = static_cast<std::int64_t>(codec::OpCode::swap_keyspaces),
+                          .key = keys_[i].key,
+                          .value = values_[i]});
+      }
+    }
+    workspace_->empty(sides_[0]);
+    workspace_->empty(sides_[1]);
+    workspace_->perform(writes, then(&Swap::answer));
+  }
+
+  void answer(const std::vector<std::string>& /*written*/) { done_(ok_answer()); }
+
+  [[nodiscard]] bool is_too_large() const {
+    return keys_.size() > kSwappedKeysMax || bytes_ > kSwappedMegabytesMax << 20U;
+  }
+
+  void refuse() {
+    done_(base::fail(base::ErrorCode::too_large,
+                     "a database in shards is swapped by copying, up to " +
+                         std::to_string(kSwappedKeysMax) + " keys and " +
+                         std::to_string(kSwappedMegabytesMax) + " MB in both together"));
+  }
+
+  const std::shared_ptr<Workspace> workspace_;
+  const std::array<model::KeyspaceId, 2> sides_;
+  router::OnAnswer done_;
+  std::size_t side_ = 0;  // that is being listed
+  std::string position_;  // in it
+  std::vector<codec::KeyName> keys_;
+  std::vector<std::string> values_;  // of the first keys
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace
+
+void swap_in_workspace(std::shared_ptr<Workspace> workspace, model::KeyspaceId one,
+                       model::KeyspaceId other, router::OnAnswer done) {
+  if (one == other) {
+    workspace->coordinator().errands.soon(
+        [then = std::move(done)]() mutable { then(ok_answer()); });
+    return;
+  }
+  std::make_shared<Swap>(std::move(workspace), std::array{one, other}, std::move(done))
+      ->list_keys();
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,338 @@
+// Looking at keys, and at what writes would do to them.
+#include "txn/buffer/txn_buffer.h"
+
+#include "codec/result_value.h"
+#include "txn/commit/two_phase_commit.h"
+#include "txn/locks/key_locks.h"
+#include "txn/snapshot/snapshot.h"
+
+#include <algorithm>
+#include <deque>
+#include <limits>
+#include <utility>
+
+namespace ostraka::txn {
+
+using codec::OpCode;
+
+namespace {
+
+// What a key or a write is counted as, besides its bytes.
+constexpr std::size_t kKeptBytes = 160;
+constexpr base::Duration kLookAgainMax = base::Duration::milliseconds(16);
+
+}  // namespace
+
+// The operations of a look on one key.
+struct Workspace::Part {
+  Keys::value_type* key = nullptr;
+  std::vector<std::size_t> operations;
+  std::optional<std::size_t> asked_at;  // in the request; none: nobody has to be asked
+  bool is_view = false;
+};
+
+struct Workspace::Look {
+  std::string command;
+  std::vector<codec::Operation> operations;  // of it
+  std::vector<std::string> answers;
+  std::vector<Part> parts;
+  bool is_past_writes = false;  // the request is the command
+  std::deque<std::string> views;
+  std::vector<codec::Operation> request;
+  base::Instant patient_until;
+  base::Duration pause = base::Duration::microseconds(500);
+  OnAnswers done;
+};
+
+Workspace::Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms)
+    : coordinator_(coordinator),
+      load_(coordinator.context.load),
+      attempt_(std::move(attempt)),
+      terms_(std::move(terms)) {}
+
+Workspace::~Workspace() { load_.bytes -= bytes_; }
+
+void Workspace::hold(std::size_t bytes) {
+  bytes_ += kKeptBytes + bytes;
+  load_.bytes += kKeptBytes + bytes;
+}
+
+void Workspace::add_keys_to(std::set<codec::KeyName>& keys) const {
+  for (const auto& [name, key] : keys_) {
+    keys.insert(name);
+  }
+}
+
+void Workspace::perform(const std::vector<codec::Operation>& operations, OnAnswers done) {
+  auto look = std::make_shared<Look>();
+  look->command = codec::command_of(operations);
+  look->done = std::move(done);
+  const base::Status planned = plan(*look);
+  if (const auto keys = unlocked_keys(*look); planned.has_value() && !keys.empty()) {
+    terms_.locks->take(keys, [self = shared_from_this(), look](const base::Status& locked) {
+      self->carry_out(look, locked);
+    });
+  } else {
+    carry_out(std::move(look), planned);
+  }
+}
+
+std::set<codec::KeyName> Workspace::unlocked_keys(const Look& look) const {
+  std::set<codec::KeyName> keys;
+  for (const Part& part : look.parts) {
+    // Scripts and functions lie in keyspaces of the system, and their guards are enough.
+    if (terms_.locks != nullptr && part.key->first.keyspace < model::kPartitionedEnd &&
+        !terms_.locks->has(part.key->first)) {
+      keys.insert(part.key->first);
+    }
+  }
+  return keys;
+}
+
+void Workspace::carry_out(std::shared_ptr<Look> look, const base::Status& planned) {
+  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
+  if (planned.has_value() && !look->request.empty()) {
+    send(std::move(look));
+    return;
+  }
+  coordinator_.errands.soon([self = shared_from_this(), look, planned] {
+    std::vector<std::string> none;
+    self->end(*look, planned.has_value() ? self->take(*look, none) : planned);
+  });
+}
+
+void Workspace::look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done) {
+  auto look = std::make_shared<Look>();
+  look->command = codec::command_of(operations);
+  look->request = codec::operations_of(look->command).value_or(std::vector<codec::Operation>());
+  look->is_past_writes = true;
+  look->done = std::move(done);
+  look->patient_until = coordinator_.context.executor.now() + terms_.patience;
+  send(std::move(look));
+}
+
+base::Status Workspace::plan(Look& look) {
+  router::ShardedContext& context = coordinator_.context;
+  if (failure_.has_value()) {
+    return std::unexpected(*failure_);
+  }
+  if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
+    return std::unexpected(*reason);
+  }
+  OSTRAKA_ASSIGN(look.operations, codec::operations_of(look.command));
+  look.answers.resize(look.operations.size());
+  std::map<std::pair<model::KeyspaceId, base::ByteView>, std::size_t> part_of;
+  std::optional<std::size_t> last;
+  for (std::size_t i = 0; i < look.operations.size(); ++i) {
+    const codec::Operation& operation = look.operations[i];
+    if (codec::is_about_many(operation.code)) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "an operation without a key among others");
+    }
+    codec::ResultWriter answer(look.answers[i]);
+    if (operation.code == OpCode::log_time && !last.has_value()) {
+      answer.integer(coordinator_.log_time_ms());
+    } else if (operation.code == OpCode::log_time) {  // of the shard of the key before it
+      look.parts[*last].operations.push_back(i);
+    } else if (codec::has_no_key(operation.code)) {
+      answer.nil();
+    } else {
+      const auto [key, is_new] =
+          keys_.try_emplace({operation.keyspace, std::string(operation.key)});
+      if (is_new) {
+        hold(operation.key.size());
+      }
+      if (is_new && has_emptied(operation.keyspace)) {
+        add_removal(*key);
+      }
+      last =
+          part_of.try_emplace({operation.keyspace, operation.key}, look.parts.size()).first->second;
+      look.parts.resize(std::max(look.parts.size(), *last + 1));
+      look.parts[*last].key = &*key;
+      look.parts[*last].operations.push_back(i);
+    }
+  }
+  if (context.load.bytes > context.options.node_bytes_max) {
+    return base::fail(base::ErrorCode::busy, "open transactions take too much memory");
+  }
+  for (Part& part : look.parts) {
+    OSTRAKA_TRY(plan_part(look, part));
+  }
+  return {};
+}
+
+base::Status Workspace::plan_part(Look& look, Part& part) {
+  const auto& [name, key] = *part.key;
+  const auto all = [&](auto is) {
+    return std::ranges::all_of(part.operations,
+                               [&](std::size_t i) { return is(look.operations[i]); });
+  };
+  if (all(codec::is_blind) && (terms_.snapshot == nullptr || key.stamp.has_value())) {
+    return {};
+  }
+  part.asked_at = look.request.size();
+  part.is_view = !key.writes.empty() ||
+                 !all([](const codec::Operation& each) { return codec::is_read(each.code); });
+  if (!part.is_view) {
+    look.request.push_back({.code = OpCode::key_stamp, .keyspace = name.keyspace, .key = name.key});
+    for (const std::size_t i : part.operations) {
+      look.request.push_back(look.operations[i]);
+    }
+    return {};
+  }
+  if (key.writes.size() > kWritesOfKeyMax) {
+    return base::fail(base::ErrorCode::too_large, "a transaction over shards writes one key " +
+                                                      std::to_string(kWritesOfKeyMax) +
+                                                      " times at most");
+  }
+  codec::CommandBuilder view;
+  const codec::Operation now{.code = OpCode::at_time, .keyspace = name.keyspace, .key = name.key};
+  view.add(now);
+  for (const std::string& write : key.writes) {
+    view.add_all(write);
+  }
+  view.add(now);
+  const auto earlier = static_cast<std::int64_t>(view.operation_count());
+  for (const std::size_t i : part.operations) {
+    view.add(look.operations[i]);
+  }
+  look.request.push_back({.code = OpCode::view,
+                          .keyspace = name.keyspace,
+                          .number = earlier,
+                          .key = name.key,
+                          .value = look.views.emplace_back(view.take())});
+  return {};
+}
+
+void Workspace::send(std::shared_ptr<Look> look) {
+  RoundRequest request{
+      .operations = look->request, .read_only = true, .deadline = attempt_->deadline};
+  if (attempt_->sealing.has_value()) {
+    request.first = {.code = OpCode::walk_past,
+                     .keyspace = request.operations.front().keyspace,
+                     .number = std::numeric_limits<std::int64_t>::max(),
+                     .value = attempt_->id};
+  }
+  auto then = [self = shared_from_this(), look = std::move(look)](RoundOutcome outcome) {
+    self->on_looked(look, std::move(outcome));
+  };
+  if (terms_.snapshot == nullptr) {
+    run_round(coordinator_, std::move(request), std::move(then));
+  } else {
+    terms_.snapshot->read(std::move(request), std::move(then));
+  }
+}
+
+// Who has staged something waits for nobody, so it is soon gone, unless its node is.
+void Workspace::on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome) {
+  const base::Instant until = std::min(look->patient_until, attempt_->deadline);
+  if (outcome.error.has_value()) {
+    end(*look, std::unexpected(not_committed(*outcome.error)));
+  } else if (!outcome.refusal.has_value()) {
+    moments_ += outcome.commands;
+    end(*look, take(*look, outcome.answers));
+  } else if (coordinator_.context.executor.now() + look->pause > until || attempt_->is_abandoned) {
+    end(*look, base::fail(base::ErrorCode::conflict));
+  } else {
+    coordinator_.errands.after(look->pause,
+                               [self = shared_from_this(), look] { self->send(look); });
+    look->pause = std::min(look->pause * 2, kLookAgainMax);
+  }
+}
+
+base::Status Workspace::take(Look& look, std::vector<std::string>& results) {
+  if (look.is_past_writes) {
+    look.answers = std::move(results);
+    return {};
+  }
+  for (const Part& part : look.parts) {
+    if (!part.asked_at.has_value()) {
+      for (const std::size_t i : part.operations) {
+        add_write(*part.key, look.operations[i], 0);
+        codec::ResultWriter(look.answers[i]).ok();
+      }
+    } else if (part.is_view) {
+      OSTRAKA_TRY(take_view(look, part, results[*part.asked_at]));
+    } else {
+      std::size_t at = *part.asked_at;
+      OSTRAKA_TRY(note_stamp(part.key->second, results[at]));
+      for (const std::size_t i : part.operations) {
+        look.answers[i] = std::move(results[++at]);
+      }
+    }
+  }
+  if (bytes_ > coordinator_.context.options.session_bytes_max) {
+    return base::fail(base::ErrorCode::too_large, "what a transaction over shards writes");
+  }
+  return {};
+}
+
+base::Status Workspace::take_view(Look& look, const Part& part, base::ByteView view) {
+  codec::ResultReader reader(view);
+  codec::ResultValue value;
+  if (!reader.take(value) || value.kind != codec::ValueKind::array) {
+    return base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction");
+  }
+  view.remove_prefix(view.size() - reader.remaining());
+  OSTRAKA_ASSIGN(const base::ByteView stamp, codec::take_value(view));
+  OSTRAKA_TRY(note_stamp(part.key->second, stamp));
+  OSTRAKA_ASSIGN(const base::ByteView time, codec::take_value(view));
+  OSTRAKA_TRY(codec::ResultReader(time).next(value));
+  for (const std::size_t i : part.operations) {
+    OSTRAKA_ASSIGN(const base::ByteView answer, codec::take_value(view));
+    look.answers[i] = answer;
+    const codec::Operation& operation = look.operations[i];
+    if (!codec::is_read(operation.code) && !codec::is_guard(operation.code) &&
+        !codec::sole_failure(answer).has_value()) {
+      add_write(*part.key, operation, value.integer);
+    }
+  }
+  return {};
+}
+
+base::Status Workspace::note_stamp(Key& key, base::ByteView stamp) {
+  codec::ResultValue value;
+  OSTRAKA_TRY(codec::ResultReader(stamp).next(value));
+  if (key.is_replaced()) {
+    return {};
+  }
+  if (!key.stamp.has_value()) {
+    key.stamp = value.integer;
+  }
+  if (codec::version_in(*key.stamp) != codec::version_in(value.integer)) {
+    return base::fail(base::ErrorCode::conflict);
+  }
+  return {};
+}
+
+// It will be done at the time at which it was looked at, so it does what the client was told.
+void Workspace::add_write(Keys::value_type& key, const codec::Operation& operation,
+                          std::int64_t time_ms) {
+  codec::Operation step{.keyspace = key.first.keyspace, .key = key.first.key};
+  codec::CommandBuilder write;
+  // A key that came and expired since then counts as unchanged, and would be alive at that time.
+  if (key.second.writes.empty() && key.second.stamp.value_or(1) <= 0) {
+    step.code = OpCode::remove_expired;
+    write.add(step);
+  }
+  if (!codec::is_blind(operation)) {
+    step.code = OpCode::at_time;
+    step.deadline_ms = time_ms;
+    write.add(step);
+  }
+  write.add(operation);
+  hold(write.bytes());
+  key.second.writes.push_back(write.take());
+  has_written_ = true;
+}
+
+void Workspace::end(Look& look, const base::Status& status) {
+  if (status.has_value()) {
+    look.done(std::move(look.answers));
+  } else {
+    fail(status.error());
+    look.done(std::unexpected(status.error()));
+  }
+}
+
+}  // namespace ostraka::txn

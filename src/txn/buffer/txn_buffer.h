@@ -1,0 +1,144 @@
+// A transaction that looks before it writes. Its writes stay here until the commit; to read a key
+// that it has written, the shard is shown those writes. It need hold nothing meanwhile: it commits
+// only if no key that it has looked at has changed.
+//
+// One call at a time. After an error every later call has the same one, and nothing was done.
+// Threads: one reactor. Lives in a shared_ptr; destruction asks nobody for anything.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/operation.h"
+#include "codec/transaction.h"
+#include "txn/commit/round.h"
+#include "txn/coordinator.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::txn {
+
+class KeyLocks;  // key_locks.h
+class Snapshot;  // snapshot.h
+
+// By operation.
+using Answers = base::Result<std::vector<std::string>>;
+using OnAnswers = std::move_only_function<void(Answers)>;
+
+class Workspace : public std::enable_shared_from_this<Workspace> {
+ public:
+  // Of one key, between which its value is looked at: each look does the earlier ones again.
+  static constexpr std::size_t kWritesOfKeyMax = 1000;
+
+  struct Terms {
+    // For how long a read waits for writes that another transaction has staged.
+    base::Duration patience;
+    // It reads as of that, and only keys that it writes must not have changed.
+    std::shared_ptr<Snapshot> snapshot = nullptr;
+    // It waits for each key before it uses it.
+    std::shared_ptr<KeyLocks> locks = nullptr;
+    // It waits for no client, so it may have whole keyspaces to itself.
+    bool may_seal = false;
+    // It uses a keyspace when the commit wait of that has passed since. None: it needs no moment.
+    std::optional<base::Instant> began = std::nullopt;
+  };
+
+  Workspace(Coordinator& coordinator, std::shared_ptr<Attempt> attempt, Terms terms);
+  Workspace(const Workspace&) = delete;
+  Workspace& operator=(const Workspace&) = delete;
+  ~Workspace();
+
+  // Any command, as if it were done now. Errors, all definite: conflict; too_large; unsupported
+  // (it goes over keys that it does not name, and may not); those of shards.
+  void execute(base::Buffer command, router::OnAnswer done);
+  // Operations with one key each, all shards at once. What they point to may go when it returns.
+  void perform(const std::vector<codec::Operation>& operations, OnAnswers done);
+  // Reads, as the shards answer them; nothing is remembered.
+  void look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
+  // One that goes over keys which it does not name. What it points to is kept by `done`.
+  void perform_about_many(const codec::Operation& operation, router::OnAnswer done);
+  // Of a keyspace that it has walked over: no key of it counts any more.
+  void empty(model::KeyspaceId keyspace);
+  // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
+  // were looked at.
+  void rely_on(const codec::Operation& check, std::int64_t records);
+  // Releases the claims of the attempt. Errors: as above; unknown_outcome.
+  void commit(std::move_only_function<void(base::Status)> done);
+  // Of what cannot go on: nothing of it will be committed.
+  void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
+
+  [[nodiscard]] bool has_written() const { return has_written_; }
+  [[nodiscard]] bool has_emptied(model::KeyspaceId keyspace) const {
+    return emptied_.contains(keyspace);
+  }
+  // The views last as long as it does.
+  [[nodiscard]] std::vector<base::ByteView> written_in(model::KeyspaceId keyspace) const;
+  // All that it has used, or tried to.
+  void add_keys_to(std::set<codec::KeyName>& keys) const;
+  [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
+  // Null: it takes none.
+  [[nodiscard]] const KeyLocks* locks() const { return terms_.locks.get(); }
+  [[nodiscard]] Attempt& attempt() const { return *attempt_; }
+
+ private:
+  struct Key {
+    std::optional<std::int64_t> stamp;  // when it was first looked at
+    std::vector<std::string> writes;    // commands
+    // Its first write has replaced it unseen: it does not matter what others do to it.
+    [[nodiscard]] bool is_replaced() const { return !stamp.has_value() && !writes.empty(); }
+  };
+  using Keys = std::map<codec::KeyName, Key>;
+  struct Look;
+  struct Part;
+
+  [[nodiscard]] base::Status plan(Look& look);
+  [[nodiscard]] base::Status plan_part(Look& look, Part& part);
+  [[nodiscard]] std::set<codec::KeyName> unlocked_keys(const Look& look) const;
+  void carry_out(std::shared_ptr<Look> look, const base::Status& planned);
+  void send(std::shared_ptr<Look> look);
+  void on_looked(const std::shared_ptr<Look>& look, RoundOutcome outcome);
+  [[nodiscard]] base::Status take(Look& look, std::vector<std::string>& results);
+  [[nodiscard]] base::Status take_view(Look& look, const Part& part, base::ByteView view);
+  [[nodiscard]] base::Status note_stamp(Key& key, base::ByteView stamp);
+  void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
+  void end(Look& look, const base::Status& status);
+  void hold(std::size_t bytes);
+
+  // workspace_command.cc
+  [[nodiscard]] base::Duration commit_wait_left(base::ByteView command) const;
+
+  // workspace_many.cc
+  [[nodiscard]] bool can_do_about_many(const codec::Operation& operation) const;
+  void add_removal(Keys::value_type& key);
+  void seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
+            std::move_only_function<void(base::Status)> done);
+  void seal_all(std::move_only_function<void(base::Status)> done);
+
+  // workspace_commit.cc
+  void check_reads(std::move_only_function<void(base::Status)> done);
+  void commit_writes(std::move_only_function<void(base::Status)> done);
+
+  Coordinator& coordinator_;
+  router::RouterLoad& load_;  // for the destructor, which may run after the coordinator's
+  const std::shared_ptr<Attempt> attempt_;
+  const Terms terms_;
+  std::set<model::KeyspaceId> sealed_;
+  std::set<model::KeyspaceId> emptied_;
+  Keys keys_;
+  std::vector<std::string> walked_;  // commands of rely_on()
+  std::int64_t walked_records_ = 0;
+  std::size_t bytes_ = 0;    // counted in the load of the node
+  std::size_t moments_ = 0;  // at which shards were read
+  bool has_written_ = false;
+  std::optional<base::Error> failure_;
+};
+
+}  // namespace ostraka::txn

@@ -1,0 +1,122 @@
+// The end of a transaction that has looked before it wrote.
+#include "base/planted_bug.h"
+#include "codec/result_value.h"
+#include "txn/buffer/txn_buffer.h"
+#include "txn/commit/two_phase_commit.h"
+
+#include <utility>
+
+namespace ostraka::txn {
+
+using codec::OpCode;
+
+void Workspace::commit(std::move_only_function<void(base::Status)> done) {
+  auto end = [self = shared_from_this(), then = std::move(done)](base::Status status) mutable {
+    self->coordinator_.release_claims(*self->attempt_);
+    self->fail(status.has_value()
+                   ? base::Error{base::ErrorCode::invalid_argument, "it has committed"}
+                   : status.error());
+    then(std::move(status));
+  };
+  const bool is_unchecked =
+      terms_.snapshot != nullptr || planted(base::PlantedBug::router_reads_unchecked);
+  if (!failure_.has_value() && attempt_->sealing.has_value()) {  // a seal may have been given up
+    seal_all(
+        [self = shared_from_this(), then = std::move(end)](const base::Status& sealed) mutable {
+          sealed.has_value() ? self->commit_writes(std::move(then)) : then(sealed);
+        });
+    return;
+  }
+  // What one shard has answered at once is of one moment.
+  if (failure_.has_value() || (!has_written_ && (moments_ <= 1 || is_unchecked))) {
+    coordinator_.errands.soon([then = std::move(end), failure = failure_]() mutable {
+      then(failure.has_value() ? std::unexpected(*failure) : base::Status());
+    });
+  } else if (has_written_ || !walked_.empty()) {
+    commit_writes(std::move(end));
+  } else {
+    check_reads(std::move(end));
+  }
+}
+
+// Each key was as it was read from then until now, so all of them were when the last one was read.
+// That takes no entry, and keeps no writer waiting.
+void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
+  RoundRequest request{.read_only = true, .deadline = attempt_->deadline};
+  for (const auto& [name, key] : keys_) {
+    request.operations.push_back(
+        {.code = OpCode::key_stamp, .keyspace = name.keyspace, .key = name.key});
+  }
+  run_round(coordinator_, std::move(request),
+            [self = shared_from_this(), then = std::move(done)](RoundOutcome outcome) mutable {
+              if (!outcome.is_complete()) {
+                then(std::unexpected(not_committed(
+                    outcome.error.value_or(base::Error{base::ErrorCode::conflict, {}}))));
+                return;
+              }
+              bool is_certain = true;
+              auto answer = outcome.answers.begin();
+              for (const auto& [name, key] : self->keys_) {
+                codec::ResultValue now;
+                const std::int64_t before = key.stamp.value_or(0);
+                if (!codec::ResultReader(*answer++).take(now) ||
+                    codec::version_in(now.integer) != codec::version_in(before)) {
+                  then(base::fail(base::ErrorCode::conflict));
+                  return;
+                }
+                is_certain = is_certain && now.integer == before;
+              }
+              // A key that is absent may have been there in between, or only others have been
+              // removed. Staged, all keys are held at one moment.
+              is_certain ? then({}) : self->commit_writes(std::move(then));
+            });
+}
+
+void Workspace::commit_writes(std::move_only_function<void(base::Status)> done) {
+  std::vector<codec::Operation> operations;
+  for (const std::string& check : walked_) {
+    static_cast<void>(codec::CommandReader(check).next(operations.emplace_back()));  // made here
+  }
+  for (const model::KeyspaceId keyspace : emptied_) {
+    if (!model::is_partitioned(keyspace)) {
+      operations.push_back({.code = OpCode::flush_keyspace, .keyspace = keyspace});
+    }
+  }
+  for (const auto& [name, key] : keys_) {
+    codec::Operation step{.code = OpCode::check_version,
+                          .keyspace = name.keyspace,
+                          .number = codec::version_in(key.stamp.value_or(0)),
+                          .key = name.key};
+    const bool is_guarded =
+        key.writes.empty()
+            ? terms_.snapshot == nullptr && !planted(base::PlantedBug::router_reads_unchecked)
+            : terms_.snapshot == nullptr || !planted(base::PlantedBug::router_snapshot_overwrites);
+    if (key.stamp.has_value() && is_guarded) {
+      operations.push_back(step);
+    }
+    bool is_timed = false;
+    for (const std::string& write : key.writes) {
+      codec::CommandReader reader(write);
+      for (codec::Operation operation; reader.next(operation).value_or(false);) {
+        operations.push_back(operation);
+        is_timed = is_timed || operation.code == OpCode::at_time;
+      }
+    }
+    if (is_timed) {
+      operations.push_back({.code = OpCode::at_time, .keyspace = name.keyspace, .key = name.key});
+    }
+  }
+  attempt_->has_viewed = has_written_;
+  commit_in_two_phases(
+      coordinator_, attempt_, std::move(operations),
+      [self = shared_from_this(),
+       then = std::move(done)](const base::Result<Committed>& outcome) mutable {
+        if (!outcome.has_value()) {
+          then(std::unexpected(outcome.error()));
+        } else {
+          then(outcome->guards_held ? base::Status() : base::fail(base::ErrorCode::conflict));
+        }
+      });
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,60 @@
+// Small commands over the same shards that begin in one turn are one transaction: they share its
+// entries, its record and its release. None was answered before another was asked, so any order of
+// them is right. Nothing waits for a bundle to fill.
+//
+// Threads: one reactor. Destruction calls nobody.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "codec/operation.h"
+#include "model/ids.h"
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::txn {
+
+class Coordinator;
+struct Attempt;
+
+struct Committed {
+  bool guards_held = true;  // else nothing was done
+  std::string results;      // as of one command with these operations
+};
+using OnCommitted = std::move_only_function<void(base::Result<Committed>)>;
+
+class Bundles {
+ public:
+  explicit Bundles(Coordinator& coordinator) : coordinator_(coordinator) {}
+
+  // As commit_in_fewest_rounds(). `operations` are those of `command`; `done` keeps both.
+  void commit(std::shared_ptr<Attempt> attempt, base::ByteView command,
+              const std::vector<codec::Operation>& operations, OnCommitted done);
+
+ private:
+  struct Member {
+    std::shared_ptr<Attempt> attempt;
+    const std::vector<codec::Operation>* operations;
+    OnCommitted done;
+  };
+  struct Bundle {
+    // The same for all, so that none fails for a shard that it does not need.
+    std::vector<model::ShardId> shards;
+    bool only_removes = false;  // a full disk takes it
+    std::size_t bytes = 0;
+    std::vector<Member> members = {};
+  };
+
+  void commit_alone(Member member);
+  void commit_together(std::vector<Member> members);
+  void share_out(std::vector<Member>& members, const base::Result<Committed>& outcome);
+
+  Coordinator& coordinator_;
+  std::vector<Bundle> open_;  // of this turn
+};
+
+}  // namespace ostraka::txn

@@ -1,0 +1,182 @@
+#include "txn/commit/round.h"
+
+#include "base/assert.h"
+#include "codec/result_value.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <numeric>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+// Of operations that do not belong together: a command of a million would be refused for its size.
+constexpr std::size_t kClearedAtOnce = 1000;
+
+class Round : public std::enable_shared_from_this<Round> {
+ public:
+  Round(Coordinator& coordinator, RoundRequest request,
+        std::move_only_function<void(RoundOutcome)> done)
+      : coordinator_(coordinator), request_(std::move(request)), done_(std::move(done)) {
+    outcome_.answers.resize(request_.operations.size());
+    left_.resize(request_.operations.size());
+    std::iota(left_.begin(), left_.end(), 0);
+  }
+
+  void send() {
+    if (request_.is_clearing_up) {
+      std::erase_if(left_, [this](std::size_t i) {
+        return coordinator_.context.map().was_dropped(request_.operations[i].keyspace);
+      });
+    }
+    std::ranges::sort(left_);
+    std::vector<codec::Operation> operations;
+    operations.reserve(left_.size());
+    for (const std::size_t i : left_) {
+      operations.push_back(request_.operations[i]);
+    }
+    const auto shards = shards_of(coordinator_.context, operations);
+    if (!shards.has_value() && !base::is_retryable(shards.error().code)) {
+      outcome_.error = shards.error();
+    }
+    std::map<model::ShardId, std::vector<std::size_t>> parts;
+    for (std::size_t i = 0; shards.has_value() && i < left_.size(); ++i) {
+      std::vector<std::size_t>& part = parts[(*shards)[i]];
+      if (request_.is_clearing_up && part.size() == kClearedAtOnce) {
+        ask((*shards)[i], std::exchange(part, {}));
+      }
+      part.push_back(left_[i]);
+    }
+    if (parts.empty()) {
+      coordinator_.errands.soon([self = shared_from_this()] { self->go_on(); });
+      return;
+    }
+    left_.clear();
+    for (auto& [shard, part] : parts) {
+      ask(shard, std::move(part));
+    }
+  }
+
+ private:
+  void ask(model::ShardId shard, std::vector<std::size_t> part) {
+    codec::CommandBuilder command;
+    if (request_.first.has_value()) {
+      command.add(*request_.first);
+    }
+    for (const std::size_t i : part) {
+      command.add(request_.operations[i]);
+    }
+    ++open_;
+    coordinator_.errands.ask(
+        {.shard = shard,
+         .command = base::Buffer::take(command.take()),
+         .read_only = request_.read_only,
+         .deadline = request_.deadline},
+        [self = shared_from_this(), shard, asked = std::move(part)](const router::Answer& answer) {
+          self->take(shard, asked, answer);
+          if (--self->open_ == 0) {
+            self->go_on();
+          }
+        });
+  }
+
+  void take(model::ShardId shard, const std::vector<std::size_t>& part,
+            const router::Answer& answer) {
+    const bool is_busy = !answer.has_value() && answer.error().code == base::ErrorCode::busy;
+    if (coordinator_.errands.has_moved(answer) || (is_busy && request_.is_clearing_up)) {
+      left_.insert(left_.end(), part.begin(), part.end());
+      return;
+    }
+    if (!answer.has_value()) {
+      outcome_.error = outcome_.error.value_or(answer.error());
+      return;
+    }
+    // Each shard bounds its own part; a thousand of them would fill the memory.
+    bytes_ += answer->size();
+    if (bytes_ > coordinator_.context.options.node_bytes_max) {
+      outcome_.error = {base::ErrorCode::too_large, "the answer to one command"};
+      return;
+    }
+    base::ByteView results = *answer;
+    const bool has_first =
+        request_.first.has_value() && request_.first->code != codec::OpCode::walk_past;
+    const bool is_refused = has_first
+                                ? !results.starts_with(static_cast<char>(codec::ValueKind::ok))
+                                : codec::is_sole_failure(results, codec::Failure::claimed);
+    if (is_refused) {
+      // A guard that does not hold ends the command; a claim only puts it off.
+      if (!outcome_.refusal.has_value() || !codec::sole_failure(results).has_value()) {
+        outcome_.refusal = *answer;
+      }
+      outcome_.refusing.push_back(shard);
+      return;
+    }
+    ++outcome_.commands;
+    if (has_first && request_.first->code == codec::OpCode::stage) {
+      // Nothing is committed yet, so a bad answer only aborts the transaction.
+      const std::optional<std::int64_t> moment = take_moment(results);
+      if (moment.value_or(0) == 0) {
+        outcome_.error = {base::ErrorCode::malformed, "a shard has staged without a timestamp"};
+        return;
+      }
+      outcome_.moments.note(*moment);
+    } else if (has_first) {
+      results.remove_prefix(1);
+    }
+    for (const std::size_t i : part) {
+      const base::Result<base::ByteView> value = codec::take_value(results);
+      if (!value.has_value()) {
+        outcome_.error = value.error();
+        return;
+      }
+      outcome_.answers[i] = *value;
+    }
+  }
+
+  void go_on() {
+    OSTRAKA_ASSERT(open_ == 0, "a round continues only when no request is in flight");
+    if (outcome_.is_complete() && !left_.empty()) {
+      outcome_.error = coordinator_.errands.reason_to_end(request_.deadline);
+    }
+    if (!outcome_.is_complete() || left_.empty()) {
+      done_(std::move(outcome_));
+      return;
+    }
+    coordinator_.errands.after(router::Errands::pause_after_moves(moves_++),
+                               [self = shared_from_this()] { self->send(); });
+  }
+
+  Coordinator& coordinator_;
+  const RoundRequest request_;
+  std::move_only_function<void(RoundOutcome)> done_;
+  RoundOutcome outcome_;
+  std::vector<std::size_t> left_;  // without an answer, and not under way
+  std::size_t open_ = 0;
+  std::size_t bytes_ = 0;  // of answers
+  unsigned moves_ = 0;
+};
+
+}  // namespace
+
+void run_round(Coordinator& coordinator, RoundRequest request,
+               std::move_only_function<void(RoundOutcome)> done) {
+  std::make_shared<Round>(coordinator, std::move(request), std::move(done))->send();
+}
+
+base::Result<std::vector<model::ShardId>> shards_of(
+    router::ShardedContext& context, const std::vector<codec::Operation>& operations) {
+  std::vector<model::ShardId> shards;
+  shards.reserve(operations.size());
+  for (const codec::Operation& operation : operations) {
+    OSTRAKA_ASSIGN(const router::CommandRoute route, context.finder.find(context.map(), operation));
+    shards.push_back(route.shard.is_none() && !shards.empty() ? shards.back() : route.shard);
+  }
+  const auto first = std::ranges::find_if_not(shards, &model::ShardId::is_none);
+  const model::ShardId any = first == shards.end() ? context.options.shard : *first;
+  std::fill(shards.begin(), first, any);
+  return shards;
+}
+
+}  // namespace ostraka::txn

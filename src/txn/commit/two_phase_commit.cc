@@ -1,0 +1,293 @@
+#include "txn/commit/two_phase_commit.h"
+
+#include "base/assert.h"
+#include "codec/collection.h"
+#include "codec/result_value.h"
+#include "txn/commit/committed_results.h"
+#include "txn/commit/round.h"
+
+#include <algorithm>
+#include <numeric>
+#include <set>
+#include <tuple>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+// The home shard has no claims, so it decides whenever it takes part.
+codec::KeyName anchor_of(const std::vector<codec::Operation>& operations) {
+  OSTRAKA_ASSERT(!operations.empty(), "a transaction has an operation");
+  const auto rank = [](const codec::Operation& operation) {
+    return std::tuple(codec::has_no_key(operation.code), model::is_partitioned(operation.keyspace),
+                      operation.keyspace, operation.key);
+  };
+  const codec::Operation& first = *std::ranges::min_element(operations, {}, rank);
+  return {.keyspace = first.keyspace,
+          .key = model::is_partitioned(first.keyspace) ? std::string(first.key) : std::string()};
+}
+
+class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
+ public:
+  TwoPhases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+            std::vector<codec::Operation> operations, OnCommitted done)
+      : coordinator_(coordinator),
+        attempt_(std::move(attempt)),
+        operations_(std::move(operations)),
+        done_(std::move(done)),
+        name_(attempt_->sealing.has_value()
+                  ? *attempt_->sealing
+                  : codec::TransactionName{.id = attempt_->id,
+                                           .anchor = anchor_of(operations_),
+                                           .deadline_ms = coordinator.commit_deadline_ms()}),
+        encoded_name_(codec::encode_name(name_)),
+        answers_(operations_.size()),
+        left_(operations_.size()),
+        moments_(attempt_->sealed_at) {
+    std::iota(left_.begin(), left_.end(), 0);
+  }
+
+  // Stages what does not lie with the anchor: after a split there may be more of that.
+  void go_on() {
+    if (const auto reason = coordinator_.errands.reason_to_end(attempt_->deadline)) {
+      abort(std::unexpected(*reason));
+      return;
+    }
+    if (attempt_->is_abandoned) {
+      abort(base::fail(base::ErrorCode::cancelled));
+      return;
+    }
+    std::vector<codec::Operation> operations;
+    operations.reserve(1 + left_.size());
+    operations.push_back(commit_step());
+    for (const std::size_t i : left_) {
+      operations.push_back(operations_[i]);
+    }
+    const auto shards = shards_of(coordinator_.context, operations);
+    if (!shards.has_value()) {
+      base::is_retryable(shards.error().code) ? pause() : abort(std::unexpected(shards.error()));
+      return;
+    }
+    std::vector<std::size_t> here;
+    std::vector<std::size_t> elsewhere;
+    for (std::size_t i = 0; i < left_.size(); ++i) {
+      ((*shards)[i + 1] == shards->front() ? here : elsewhere).push_back(left_[i]);
+    }
+    left_ = std::move(here);
+    elsewhere.empty() ? commit(shards->front()) : stage(std::move(elsewhere));
+  }
+
+ private:
+  [[nodiscard]] std::uint32_t flags() const { return attempt_->has_viewed ? codec::kAsViewed : 0; }
+
+  [[nodiscard]] codec::Operation commit_step() const {
+    return {.code = codec::OpCode::commit,
+            .keyspace = name_.anchor.keyspace,
+            .flags = flags(),
+            .key = name_.anchor.key,
+            .key2 = encoded_name_};
+  }
+
+  // Who has to hear of the decision. What is staged in a sealed shard ends with the seal.
+  [[nodiscard]] const std::set<codec::KeyName>& participants() const {
+    return name_.seals ? attempt_->sealed : staged_;
+  }
+
+  void stage(std::vector<std::size_t> part) {
+    RoundRequest request{.first = codec::Operation{.code = codec::OpCode::stage,
+                                                   .keyspace = operations_[part.front()].keyspace,
+                                                   .flags = flags(),
+                                                   .number = attempt_->more_lease_ms +
+                                                             lease_for_size_ms(operations_),
+                                                   .key2 = encoded_name_},
+                         .deadline = attempt_->deadline};
+    request.operations.reserve(part.size());
+    for (const std::size_t i : part) {
+      const codec::Operation& operation = request.operations.emplace_back(operations_[i]);
+      if (!codec::has_no_key(operation.code)) {
+        staged_.insert({.keyspace = operation.keyspace, .key = std::string(operation.key)});
+      }
+    }
+    run_round(coordinator_, std::move(request),
+              [self = shared_from_this(), asked = std::move(part)](RoundOutcome outcome) {
+                self->on_staged(asked, std::move(outcome));
+              });
+  }
+
+  void on_staged(const std::vector<std::size_t>& part, RoundOutcome outcome) {
+    if (outcome.error.has_value()) {
+      abort(std::unexpected(not_committed(*outcome.error)));
+    } else if (outcome.refusal.has_value()) {
+      on_refused(*outcome.refusal);
+    } else {
+      for (std::size_t i = 0; i < part.size(); ++i) {
+        answers_[part[i]] = std::move(outcome.answers[i]);
+      }
+      moments_.add(outcome.moments);
+      go_on();
+    }
+  }
+
+  void commit(model::ShardId shard) {
+    // A commit record without all write intents in place would make the transaction partial.
+    const auto unstaged = std::ranges::count_if(answers_, &std::string::empty);
+    OSTRAKA_ASSERT(!has_ended_ && std::cmp_equal(unstaged, left_.size()),
+                   "what the commit does not carry is staged");
+    std::string keys;
+    for (const codec::KeyName& key : participants()) {
+      codec::append_key_name(keys, key.keyspace, key.key);
+    }
+    codec::Operation step = commit_step();
+    step.value = keys;
+    moments_.put_into(step);
+    codec::CommandBuilder command;
+    command.add(step);
+    for (const std::size_t i : left_) {
+      command.add(operations_[i]);
+    }
+    coordinator_.errands.ask(
+        {.shard = shard,
+         .command = base::Buffer::take(command.take()),
+         .deadline = attempt_->deadline},
+        [self = shared_from_this()](const router::Answer& answer) { self->on_decided(answer); });
+  }
+
+  void on_decided(const router::Answer& answer) {
+    if (coordinator_.errands.has_moved(answer)) {
+      pause();
+    } else if (answer.has_value()) {
+      is_accepted(*answer) ? on_committed(*answer) : on_refused(*answer);
+    } else if (base::certainty_of(answer.error().code) == base::Certainty::definite) {
+      abort(std::unexpected(answer.error()));
+    } else {
+      // Only the record knows. The leaders of the other shards will ask it.
+      end_once();
+      attempt_->claimed.clear();
+      attempt_->sealed.clear();
+      done_(base::fail(base::ErrorCode::unknown_outcome, answer.error().context));
+    }
+  }
+
+  // The releases leave before the answer: the client's next write comes behind them in each log.
+  void on_committed(base::ByteView results) {
+    end_once();
+    const codec::Moment moment = take_commit_moment(results);
+    for (const codec::KeyName& key : staged_) {
+      attempt_->claimed.erase(key);
+    }
+    for (std::size_t n = 0; n < left_.size() && !attempt_->claimed.empty(); ++n) {
+      const codec::Operation& operation = operations_[left_[n]];
+      if (!codec::has_no_key(operation.code)) {
+        attempt_->claimed.erase(
+            {.keyspace = operation.keyspace, .key = std::string(operation.key)});
+      }
+    }
+    if (!participants().empty()) {
+      ++coordinator_.context.counters.transactions;
+      coordinator_.finish(name_, {participants().begin(), participants().end()}, moment);
+    }
+    attempt_->sealed.clear();
+    coordinator_.release_claims(*attempt_);
+    for (const std::size_t i : left_) {
+      answers_[i] = take_committed_result(results);
+    }
+    Committed committed;
+    for (const std::string& answer : answers_) {
+      OSTRAKA_ASSERT(!answer.empty(), "every operation was staged or committed");
+      committed.results += answer;
+    }
+    done_(std::move(committed));
+  }
+
+  void on_refused(const std::string& results) {
+    abort(outcome_of_refusal(coordinator_, *attempt_, results));
+  }
+
+  // No commit of it is on its way, and none will be: that needs no record.
+  void abort(base::Result<Committed> outcome) {
+    end_once();
+    attempt_->claimed.merge(staged_);
+    coordinator_.release_claims(*attempt_);
+    done_(std::move(outcome));
+  }
+
+  void end_once() {
+    OSTRAKA_ASSERT(!has_ended_, "a transaction has one outcome");
+    has_ended_ = true;
+  }
+
+  void pause() {
+    coordinator_.errands.after(router::Errands::pause_after_moves(moves_++),
+                               [self = shared_from_this()] { self->go_on(); });
+  }
+
+  Coordinator& coordinator_;
+  const std::shared_ptr<Attempt> attempt_;
+  const std::vector<codec::Operation> operations_;
+  OnCommitted done_;
+  const codec::TransactionName name_;
+  const std::string encoded_name_;
+  std::vector<std::string> answers_;  // by operation
+  std::vector<std::size_t> left_;     // operations that are not staged
+  std::set<codec::KeyName> staged_;   // or perhaps
+  StageMoments moments_;
+  unsigned moves_ = 0;
+  bool has_ended_ = false;
+};
+
+}  // namespace
+
+void commit_in_two_phases(Coordinator& coordinator, std::shared_ptr<Attempt> attempt,
+                          std::vector<codec::Operation> operations, OnCommitted done) {
+  std::make_shared<TwoPhases>(coordinator, std::move(attempt), std::move(operations),
+                              std::move(done))
+      ->go_on();
+}
+
+std::int64_t lease_for_size_ms(const std::vector<codec::Operation>& operations) {
+  constexpr std::size_t kBytesPerMs = 8 << 10;
+  constexpr std::size_t kOperationBytes = 200;
+  std::size_t bytes = 0;
+  for (const codec::Operation& operation : operations) {
+    bytes += kOperationBytes + operation.key.size() + operation.value.size();
+  }
+  return static_cast<std::int64_t>(bytes / kBytesPerMs);
+}
+
+base::Result<Committed> outcome_of_refusal(Coordinator& coordinator, Attempt& attempt,
+                                           const std::string& results) {
+  const std::optional<codec::ResultValue> failure = codec::sole_failure(results);
+  if (!failure.has_value()) {
+    return Committed{.guards_held = false, .results = results};
+  }
+  const auto is = [&failure](codec::Failure kind) {
+    return failure->integer == static_cast<std::int64_t>(kind);
+  };
+  if (is(codec::Failure::too_late)) {
+    attempt.more_lease_ms += codec::kClaimLeaseMs;  // its shards may be that slow each time
+    coordinator.note_log_time(base::Reader(failure->bytes).i64());
+  }
+  if (is(codec::Failure::too_late) || is(codec::Failure::claimed)) {
+    return base::fail(base::ErrorCode::conflict);
+  }
+  if (is(codec::Failure::clocks_differ)) {
+    return base::fail(base::ErrorCode::clocks_differ, "and one of them keeps its past");
+  }
+  if (is(codec::Failure::too_long)) {
+    return base::fail(base::ErrorCode::too_large, "the values that it makes in one shard");
+  }
+  if (is(codec::Failure::too_many_claims)) {
+    return base::fail(base::ErrorCode::busy, "too much is staged in a shard");
+  }
+  return base::fail(base::ErrorCode::invalid_argument, "a shard cannot do it in a transaction");
+}
+
+base::Error not_committed(const base::Error& error) {
+  if (base::certainty_of(error.code) == base::Certainty::definite) {
+    return error;
+  }
+  // Without the text of the step's error, which may say that the outcome is unknown.
+  return {base::ErrorCode::no_quorum, "one of its shards did not answer, and nothing was done"};
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,101 @@
+// What the transactions over shards of one node share. Each is led by the node that its client is
+// connected to, and nothing of that is needed to finish it: docs/design/0017-transactions.md.
+//
+// Threads: one reactor. Destruction calls nobody.
+#pragma once
+
+#include "base/time.h"
+#include "codec/past.h"
+#include "codec/transaction.h"
+#include "router/sharded/async_calls.h"
+#include "router/sharded/sharded_context.h"
+#include "router/transaction_layer.h"
+#include "txn/buffer/cross_shard_scripts.h"
+#include "txn/commit/commit_batcher.h"
+#include "txn/commit/prepare_timestamps.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::txn {
+
+// One try of a transaction.
+struct Attempt {
+  std::string id;
+  base::Instant deadline;
+  std::set<codec::KeyName> claimed = {};  // perhaps, and not released
+  // Of one that has sealed keyspaces, too: its name, the shards, and when.
+  std::optional<codec::TransactionName> sealing = {};
+  std::set<codec::KeyName> sealed = {};
+  StageMoments sealed_at = {};
+  std::int64_t more_lease_ms = 0;  // grows when it was given up, and goes to the next attempt
+  bool has_viewed = false;         // somebody was told what its writes answer
+  bool is_abandoned = false;       // by its client: it need not commit
+};
+
+// What becomes of claims: without anything, they go with what was staged.
+struct Ending {
+  std::uint32_t flags = 0;   // codec::kRelease*
+  codec::Moment moment = 0;  // of a commit
+};
+
+class Coordinator {
+ public:
+  explicit Coordinator(const router::TransactionHost& host);
+
+  [[nodiscard]] std::shared_ptr<Attempt> begin_attempt(base::Instant deadline);
+  [[nodiscard]] std::int64_t log_time_ms() { return home_.log_time_now().as_milliseconds(); }
+  // Of a command that begins to wait now. Clocks that differ change who goes first, nothing else.
+  [[nodiscard]] std::int64_t next_rank();
+  // Until when, by log time, an attempt that is staged now may commit.
+  [[nodiscard]] std::int64_t commit_deadline_ms();
+  // A shard has refused a commit at this log time: it may be far ahead of this node.
+  void note_log_time(std::int64_t ms) { latest_ms_ = std::max(latest_ms_, ms); }
+
+  // Of the transactions that were finished here.
+  [[nodiscard]] codec::Moment last_moment() const { return last_moment_; }
+
+  // Of an attempt that has certainly not committed, or has released what it had staged.
+  void release_claims(Attempt& attempt);
+  // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
+  void release(base::ByteView id, std::vector<codec::KeyName> keys, Ending ending,
+               std::move_only_function<void(bool)> done = {});
+  // The same of what has staged something, or has sealed shards.
+  void release(const codec::TransactionName& name, std::vector<codec::KeyName> keys, Ending ending,
+               std::move_only_function<void(bool)> done = {});
+  // Tells the keys of a transaction that has committed, and then has the decision forgotten.
+  void finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+              codec::Moment moment, port::Closure done = {});
+  // Together with others, a little later.
+  void forget(const codec::TransactionName& name);
+  // Of what nobody waits for.
+  [[nodiscard]] base::Instant background_deadline();
+
+  router::ShardedContext& context;
+  router::ShardAccess& shards;
+  router::Errands& errands;
+  SpreadScripts scripts{context, errands};
+  Bundles bundles{*this};
+
+ private:
+  // `step`, for each of the keys; `who` becomes its value, or the name of a seal.
+  void tell(codec::Operation step, std::string who, std::vector<codec::KeyName> keys,
+            std::move_only_function<void(bool)> done);
+  void forget_now();
+
+  router::NodeRouter& home_;
+  const std::uint64_t process_;  // new with each start
+  std::uint64_t attempts_ = 0;
+  std::int64_t latest_ms_ = 0;
+  std::int64_t last_rank_ = 0;
+  codec::Moment last_moment_ = 0;
+  std::vector<codec::TransactionName> to_forget_;
+};
+
+}  // namespace ostraka::txn

@@ -1,0 +1,86 @@
+#include "txn/snapshot/every_shard.h"
+
+#include "router/shard_walk.h"
+#include "txn/commit/round.h"
+#include "txn/commit/two_phase_commit.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+class EveryShard : public std::enable_shared_from_this<EveryShard> {
+ public:
+  EveryShard(Coordinator& coordinator, std::vector<codec::Operation> questions,
+             base::Instant deadline, std::move_only_function<void(base::Result<PastStatuses>)> done)
+      : coordinator_(coordinator),
+        questions_(std::move(questions)),
+        deadline_(deadline),
+        done_(std::move(done)),
+        statuses_(questions_.size()) {
+    for (const codec::Operation& question : questions_) {
+      walks_.emplace_back(coordinator_.context.map(), question.keyspace);
+    }
+  }
+
+  void send() {
+    RoundRequest request{.read_only = questions_.empty() || codec::is_read(questions_.front().code),
+                         .deadline = deadline_};
+    std::vector<std::size_t> asked;
+    for (std::size_t i = 0; i < questions_.size(); ++i) {
+      while (walks_[i].has_next()) {
+        request.operations.emplace_back(questions_[i]).key =
+            positions_.emplace_back(walks_[i].take());
+        asked.push_back(i);
+      }
+    }
+    run_round(coordinator_, std::move(request),
+              [self = shared_from_this(), of = std::move(asked)](const RoundOutcome& outcome) {
+                self->take(of, outcome);
+              });
+  }
+
+ private:
+  void take(const std::vector<std::size_t>& questions, const RoundOutcome& outcome) {
+    if (!outcome.is_complete()) {
+      done_(std::unexpected(
+          not_committed(outcome.error.value_or(base::Error{base::ErrorCode::conflict, {}}))));
+      return;
+    }
+    for (std::size_t i = 0; i < questions.size(); ++i) {
+      std::optional<codec::PastStatus> status = codec::read_past_status(outcome.answers[i]);
+      if (!status.has_value()) {
+        done_(base::fail(base::ErrorCode::malformed, "what a shard says of its past"));
+        return;
+      }
+      walks_[questions[i]].note_end(status->upper);
+      statuses_[questions[i]].push_back(*std::move(status));
+    }
+    std::ranges::any_of(walks_, &router::ShardWalk::has_next) ? send()
+                                                              : done_(std::move(statuses_));
+  }
+
+  Coordinator& coordinator_;
+  const std::vector<codec::Operation> questions_;
+  const base::Instant deadline_;
+  std::move_only_function<void(base::Result<PastStatuses>)> done_;
+  PastStatuses statuses_;
+  std::vector<router::ShardWalk> walks_;  // by question
+  std::deque<std::string> positions_;     // that operations point to
+};
+
+}  // namespace
+
+void ask_every_shard(Coordinator& coordinator, std::vector<codec::Operation> questions,
+                     base::Instant deadline,
+                     std::move_only_function<void(base::Result<PastStatuses>)> done) {
+  std::make_shared<EveryShard>(coordinator, std::move(questions), deadline, std::move(done))
+      ->send();
+}
+
+}  // namespace ostraka::txn

@@ -1,0 +1,26 @@
+// past_status or keep_past, asked of every shard of a keyspace, whatever the map says.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "base/result.h"
+#include "base/time.h"
+#include "codec/operation.h"
+#include "codec/past.h"
+#include "txn/coordinator.h"
+
+#include <functional>
+#include <vector>
+
+namespace ostraka::txn {
+
+// By question; each has at least one.
+using PastStatuses = std::vector<std::vector<codec::PastStatus>>;
+
+// `questions` have no key, and are all reads or all writes. Errors are definite: to keep a past
+// twice does no harm.
+void ask_every_shard(Coordinator& coordinator, std::vector<codec::Operation> questions,
+                     base::Instant deadline,
+                     std::move_only_function<void(base::Result<PastStatuses>)> done);
+
+}  // namespace ostraka::txn

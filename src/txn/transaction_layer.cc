@@ -1,0 +1,53 @@
+#include "txn/transaction_layer.h"
+
+#include "router/transaction_layer.h"
+#include "txn/buffer/interactive_transaction.h"
+#include "txn/command_run.h"
+#include "txn/coordinator.h"
+#include "txn/recovery.h"
+#include "txn/snapshot/snapshot.h"
+
+#include <optional>
+#include <utility>
+
+namespace ostraka::txn {
+namespace {
+
+class CrossShardTransactions final : public router::TransactionLayer {
+ public:
+  explicit CrossShardTransactions(const router::TransactionHost& host) : coordinator_(host) {}
+
+  std::shared_ptr<router::CommandTransaction> make_command_transaction(
+      const router::RoutedCall& routed, router::OnAnswer done) override {
+    return std::make_shared<CommandRun>(coordinator_, routed, std::move(done));
+  }
+
+  std::unique_ptr<router::Transaction> begin_transaction() override {
+    return open_transaction(coordinator_);
+  }
+  std::unique_ptr<router::Transaction> begin_locking(
+      const std::shared_ptr<router::Seniority>& seniority) override {
+    return open_locking(coordinator_, seniority);
+  }
+  std::unique_ptr<router::Transaction> begin_snapshot(std::optional<base::WallTime> at,
+                                                      base::Duration time_max) override {
+    return open_transaction(coordinator_, std::make_shared<Snapshot>(coordinator_, at, time_max));
+  }
+
+  void on_leading(model::ShardId shard) override { recovery_.on_leading(shard); }
+  void on_unfinished(model::ShardId shard) override { recovery_.watch(shard); }
+  bool kill_scripts() override { return coordinator_.scripts.kill(); }
+
+ private:
+  Coordinator coordinator_;
+  Janitor recovery_{coordinator_};
+};
+
+}  // namespace
+
+std::unique_ptr<router::TransactionLayer> make_transaction_layer(
+    const router::TransactionHost& host) {
+  return std::make_unique<CrossShardTransactions>(host);
+}
+
+}  // namespace ostraka::txn
