@@ -77,34 +77,36 @@ ostraka_edges(backup 3b base model port codec)
 ostraka_edges(store 3c base model port codec protocol/core protocol/quorum
               protocol/engines replica wal peer versioned kv)
 
-# Layer 4: routing, client library, gateways
+# Layer 4: routing and gateways
 ostraka_edges(router 4a base model port codec protocol/core replica store peer kv)
 ostraka_edges(txn 4a base model port codec kv router)
 ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
               router)
-ostraka_edges(client 4a base model port codec)
 ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/memory)
 ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: composition
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
-              placement wal peer versioned kv replica store router client gateway/memory
+              placement wal peer versioned kv replica store router gateway/memory
               gateway/resp gateway/http leaderless txn)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
-              versioned kv replica store router client gateway/resp gateway/http node lab/core
+              versioned kv replica store router gateway/resp gateway/http node lab/core
               protocol/appointed leaderless)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
               engine_rocksdb script gateway/resp node)
 ostraka_edges(bench 5b base model port codec net tls)
+ostraka_edges(console 5b)
+ostraka_edges(client 5b base console net node tls)
+ostraka_edges(migrate 5b base client codec console rdb)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/appointed port codec
               engine_memory sim_ports peer router leaderless lab/core)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
-ostraka_edges(cli 5c base model port protocol/engines codec rdb net tls file kv backup gateway/resp
-              node server bench)
+ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file kv backup gateway/resp
+              node server bench console client migrate)
 ostraka_edges(cli/lab 5c base check model placement cli gateway/http lab/core lab/protocols lab/web
               net protocol/engines sim)

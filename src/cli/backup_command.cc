@@ -4,10 +4,10 @@
 #include "cli/commands.h"
 #include "cli/internal/backup_client.h"
 #include "cli/internal/backup_report.h"
-#include "cli/internal/connection/endpoint_list.h"
 #include "cli/internal/password_flags.h"
 #include "cli/internal/redis_flags.h"
 #include "cli/internal/restore.h"
+#include "client/endpoint_list.h"
 #include "codec/time_text.h"
 #include "file/posix_file_system.h"
 
@@ -30,10 +30,10 @@ constexpr double kBytesOfMb = 1 << 20;
 // Shows how far it is, and keeps the pace.
 class BackupWatcher final : public backup::Watcher {
  public:
-  BackupWatcher(Progress& progress, double mb_per_second)
+  BackupWatcher(console::Progress& progress, double mb_per_second)
       : progress_(progress), mb_per_second_(mb_per_second) {}
 
-  std::int64_t now_ms() override { return cli::now_ms(); }
+  std::int64_t now_ms() override { return client::now_ms(); }
   void tell(const std::string& line) override {
     progress_.end();
     complain(line);
@@ -60,7 +60,7 @@ class BackupWatcher final : public backup::Watcher {
   }
 
  private:
-  Progress& progress_;
+  console::Progress& progress_;
   double mb_per_second_;
   std::uint64_t bytes_ = 0;
   std::chrono::steady_clock::time_point asked_ = std::chrono::steady_clock::now();
@@ -193,7 +193,7 @@ class BackupCommand final : public Command {
 
   int read_restore_flags() {
     if (!http_.empty()) {
-      const auto listed = parse_endpoints(http_, PortKind::http, "--http");
+      const auto listed = client::parse_endpoints(http_, client::PortKind::http, "--http");
       if (!listed.has_value() || listed->size() > 1) {
         complain(listed.has_value() ? "--http takes one address" : listed.error().context);
         return kExitUsage;
@@ -206,7 +206,7 @@ class BackupCommand final : public Command {
     if (!at_.has_value()) {
       return kExitOk;
     }
-    const auto time = codec::parse_time(*at_, base::WallTime::from_milliseconds(now_ms()));
+    const auto time = codec::parse_time(*at_, base::WallTime::from_milliseconds(client::now_ms()));
     if (!time.has_value()) {
       complain(fmt::format("--at '{}' is no time: give {}", *at_, codec::kTimeForms));
       return kExitUsage;
@@ -235,7 +235,7 @@ class BackupCommand final : public Command {
   // A wrong address is told at once, not after all patience.
   int reach() {
     const int code = server_.load();
-    RedisClient client;
+    client::RedisClient client;
     return code == kExitOk ? server_.connect(client) : code;
   }
 
@@ -308,11 +308,11 @@ class BackupCommand final : public Command {
 
   std::string path_;
   RedisFlags server_;
-  Progress progress_;
+  console::Progress progress_;
   backup::CreateOptions creating_;
   RestoreOptions restoring_;
   std::string http_;
-  ListedEndpoint http_endpoint_;
+  client::ListedEndpoint http_endpoint_;
   std::optional<std::string> at_;
   double rate_mb_ = 8;
   double file_mb_ = 64;

@@ -158,7 +158,7 @@ class MemberCommand final : public Command {
     return app;
   }
   int run() override {
-    HttpCall call{.method = "POST", .path = {}, .body = Json{{"name", name_}}.dump()};
+    client::HttpCall call{.method = "POST", .path = {}, .body = Json{{"name", name_}}.dump()};
     if (list_->parsed()) {
       call = {.method = "GET", .path = "/admin/members"};
     } else if (add_->parsed()) {

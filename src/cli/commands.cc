@@ -3,12 +3,10 @@
 #include "cli/laboratory.h"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <array>
 #include <climits>
-#include <cstdio>
 
 namespace ostraka::cli {
 
@@ -43,13 +41,6 @@ std::unique_ptr<Command> name_check_command() { return std::make_unique<Elsewher
 std::unique_ptr<Command> name_lab_command() { return std::make_unique<Elsewhere>(kLab); }
 
 std::span<const CommandFactory> program_commands() { return kCommands; }
-
-void complain(std::string_view line) {
-  std::fflush(stdout);
-  // Nothing is left to be done where not even this can be written.
-  static_cast<void>(std::fputs(fmt::format("ostraka: {}\n", line).c_str(), stderr));
-  std::fflush(stderr);
-}
 
 std::string own_path() {
   std::array<char, PATH_MAX> path{};

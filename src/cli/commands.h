@@ -4,6 +4,8 @@
 // Threads: the main thread.
 #pragma once
 
+#include "console/report.h"
+
 #include <memory>
 #include <span>
 #include <string>
@@ -15,12 +17,13 @@ class App;
 
 namespace ostraka::cli {
 
-// Exit codes of every subcommand except `server` (server/run.h) and `check`; `txn` has one more.
-inline constexpr int kExitOk = 0;
-inline constexpr int kExitFailed = 1;       // definitely not done, or a check failed
-inline constexpr int kExitUsage = 2;        // wrong flags or input
-inline constexpr int kExitUnreachable = 3;  // no server answered
-inline constexpr int kExitUnknown = 4;      // the outcome is unknown: it may or may not be done
+// Every subcommand reports its outcome with these names.
+using console::complain;
+using console::kExitFailed;
+using console::kExitOk;
+using console::kExitUnknown;
+using console::kExitUnreachable;
+using console::kExitUsage;
 
 class Command {
  public:
@@ -40,8 +43,6 @@ using CommandFactory = std::unique_ptr<Command> (*)();
 // other program (laboratory.h).
 [[nodiscard]] std::span<const CommandFactory> program_commands();
 
-// Prints one line "ostraka: …" to standard error.
-void complain(std::string_view line);
 // The release and commit of this program, as "0.2.0+1a2b3c4d" (cmake/version_source.cmake).
 [[nodiscard]] std::string_view version();
 // The path of this executable, for starting servers.

@@ -1,9 +1,9 @@
 // get, put, del, scan: over the Redis protocol to any node.
 #include "cli/commands.h"
-#include "cli/internal/printable.h"
-#include "cli/internal/redis_client.h"
 #include "cli/internal/redis_flags.h"
 #include "cli/numbers.h"
+#include "client/redis_client.h"
+#include "console/printable.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -88,7 +88,7 @@ class DataCommand : public Command {
     }
     client_.set_limit(kLimit);
     if (database_ != 0) {
-      Reply reply;
+      client::Reply reply;
       const std::string number = std::to_string(database_);
       code = call({"SELECT", number}, false, reply);
       if (code != kExitOk) {
@@ -96,14 +96,14 @@ class DataCommand : public Command {
       }
     }
     if (!words->empty()) {
-      Reply reply;
+      client::Reply reply;
       return call({words->front(), words->back()}, false, reply);
     }
     return kExitOk;
   }
 
-  int call(const std::vector<std::string_view>& words, bool writes, Reply& reply) {
-    base::Result<Reply> answer = client_.call(words);
+  int call(const std::vector<std::string_view>& words, bool writes, client::Reply& reply) {
+    base::Result<client::Reply> answer = client_.call(words);
     if (!answer.has_value()) {
       server_.complain(answer.error());
       // What is no Redis server has done nothing.
@@ -122,7 +122,7 @@ class DataCommand : public Command {
     return kExitOk;
   }
 
-  RedisClient client_;
+  client::RedisClient client_;
 
  private:
   RedisFlags server_;
@@ -149,14 +149,14 @@ class GetCommand final : public DataCommand {
     return app;
   }
   int run() override {
-    Reply reply;
+    client::Reply reply;
     if (const int code = open(); code != kExitOk) {
       return code;
     }
     if (const int code = call({"GET", key_}, false, reply); code != kExitOk) {
       return code;
     }
-    if (reply.kind == Reply::Kind::nil) {
+    if (reply.kind == client::Reply::Kind::nil) {
       complain("no such key");
       return kExitFailed;
     }
@@ -190,7 +190,7 @@ class PutCommand final : public DataCommand {
     if (expire_ms_ > 0) {
       words.insert(words.end(), {"PX", expire});
     }
-    Reply reply;
+    client::Reply reply;
     const int code = call(words, true, reply);
     if (code == kExitOk) {
       fmt::print("OK\n");
@@ -219,7 +219,7 @@ class DelCommand final : public DataCommand {
     }
     std::vector<std::string_view> words{"DEL"};
     words.insert(words.end(), keys_.begin(), keys_.end());
-    Reply reply;
+    client::Reply reply;
     const int code = call(words, true, reply);
     if (code == kExitOk) {
       fmt::print("{}\n", reply.integer);
@@ -252,7 +252,7 @@ class ScanCommand final : public DataCommand {
     std::string cursor = "0";
     std::uint64_t printed = 0;
     do {
-      Reply page;
+      client::Reply page;
       const int code = call({"SCAN", cursor, "MATCH", pattern_, "COUNT", "1000"}, false, page);
       if (code != kExitOk) {
         return code;
@@ -262,7 +262,7 @@ class ScanCommand final : public DataCommand {
         return kExitFailed;
       }
       cursor = page.items[0].text;
-      for (const Reply& key : page.items[1].items) {
+      for (const client::Reply& key : page.items[1].items) {
         if (!seen_.insert(key.text).second) {
           continue;
         }
@@ -279,7 +279,7 @@ class ScanCommand final : public DataCommand {
 
  private:
   [[nodiscard]] std::string shown(const std::string& text) const {
-    return is_raw_ ? text : printable(text);
+    return is_raw_ ? text : console::printable(text);
   }
 
   int print(const std::string& key) {
@@ -287,9 +287,9 @@ class ScanCommand final : public DataCommand {
       fmt::print("{}\n", shown(key));
       return kExitOk;
     }
-    Reply value;
+    client::Reply value;
     const int code = call({"GET", key}, false, value);
-    if (code == kExitOk && value.kind != Reply::Kind::nil) {
+    if (code == kExitOk && value.kind != client::Reply::Kind::nil) {
       fmt::print("{}\t{}\n", shown(key), shown(value.text));
     }
     return code;

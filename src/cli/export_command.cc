@@ -1,9 +1,9 @@
 // export: all keys of a cluster into a file that Redis reads.
 #include "cli/commands.h"
-#include "cli/internal/dump_file.h"
-#include "cli/internal/dump_keys.h"
-#include "cli/internal/progress.h"
 #include "cli/internal/redis_flags.h"
+#include "console/progress.h"
+#include "migrate/dump/dump_file.h"
+#include "migrate/dump/dump_keys.h"
 #include "rdb/file.h"
 
 #include <CLI/CLI.hpp>
@@ -46,13 +46,13 @@ class ExportCommand final : public Command {
       complain(fmt::format("{} is there already: --force replaces it", path_));
       return kExitUsage;
     }
-    RedisClient client;
+    client::RedisClient client;
     code = server_.connect(client);
     if (code != kExitOk) {
       return code;
     }
     client.set_limit(base::Duration::seconds(30));
-    const base::Result<CopiedKeys> copied = write(client);
+    const base::Result<migrate::CopiedKeys> copied = write(client);
     if (!copied.has_value()) {
       complain(fmt::format("no file was written: {}", copied.error().context));
       return kExitFailed;
@@ -66,16 +66,16 @@ class ExportCommand final : public Command {
   }
 
  private:
-  base::Result<CopiedKeys> write(RedisClient& client) {
-    OSTRAKA_ASSIGN(DumpFile file, DumpFile::make(path_));
+  base::Result<migrate::CopiedKeys> write(client::RedisClient& client) {
+    OSTRAKA_ASSIGN(migrate::DumpFile file, migrate::DumpFile::make(path_));
     rdb::FileWriter writer([&file](base::ByteView bytes) { return file.write(bytes); });
-    Progress progress;
-    CopyOptions options{.purpose = CopyPurpose::export_file};
+    console::Progress progress;
+    migrate::CopyOptions options{.purpose = migrate::CopyPurpose::export_file};
     if (!target_.empty()) {
       options.back_length = target_ == "new" ? rdb::BackLength::minimal : rdb::BackLength::padded;
     }
-    const base::Result<CopiedKeys> copied =
-        copy_keys(client, writer, options, [&progress](const CopiedKeys& so_far) {
+    const base::Result<migrate::CopiedKeys> copied =
+        migrate::copy_keys(client, writer, options, [&progress](const migrate::CopiedKeys& so_far) {
           if (progress.is_due()) {
             progress.show(fmt::format("{} keys", so_far.keys));
           }

@@ -1,20 +1,20 @@
 // import: the keys of a Redis, from its files or from itself, into a cluster.
 #include "cli/commands.h"
-#include "cli/internal/deadline_release.h"
-#include "cli/internal/following.h"
-#include "cli/internal/import/aof_replay.h"
-#include "cli/internal/import/file_source.h"
-#include "cli/internal/import/redis_cluster.h"
-#include "cli/internal/import/server_source.h"
-#include "cli/internal/import/survey.h"
-#include "cli/internal/key_loader.h"
-#include "cli/internal/printable.h"
-#include "cli/internal/progress.h"
 #include "cli/internal/redis_flags.h"
-#include "cli/internal/redis_server.h"
-#include "cli/internal/refusals.h"
 #include "cli/internal/tls_flags.h"
 #include "cli/numbers.h"
+#include "client/redis_server.h"
+#include "console/printable.h"
+#include "console/progress.h"
+#include "migrate/expiry/expiry_release.h"
+#include "migrate/follow/aof_replay.h"
+#include "migrate/follow/live_import.h"
+#include "migrate/load/key_loader.h"
+#include "migrate/load/rejections.h"
+#include "migrate/source/file_source.h"
+#include "migrate/source/redis_cluster.h"
+#include "migrate/source/server_source.h"
+#include "migrate/source/survey.h"
 #include "rdb/file.h"
 
 #include <CLI/CLI.hpp>
@@ -77,7 +77,7 @@ class ImportCommand final : public Command {
       return code;
     }
     if (finishes_) {
-      RedisClient client;
+      client::RedisClient client;
       const int code = target_.connect(client);
       return code == kExitOk ? release(held_deadlines(/*of_all_kinds=*/true)) : code;
     }
@@ -88,9 +88,9 @@ class ImportCommand final : public Command {
     if (const int code = source_.contains("://") ? fetch() : open_files(); code != kExitOk) {
       return code;
     }
-    auto survey = survey_source(parts_, databases_);
+    auto survey = migrate::survey_source(parts_, databases_);
     if (!survey.has_value()) {
-      complain(printable(survey.error().context) + "; nothing was written");
+      complain(console::printable(survey.error().context) + "; nothing was written");
       return kExitUsage;
     }
     survey_ = *std::move(survey);
@@ -108,7 +108,7 @@ class ImportCommand final : public Command {
   // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
   [[nodiscard]] bool applies_commands() const { return follows_ || survey_.commands > 0; }
 
-  [[nodiscard]] HeldDeadlines held_deadlines(bool of_all_kinds) const {
+  [[nodiscard]] migrate::HeldDeadlines held_deadlines(bool of_all_kinds) const {
     return {.of_keys = of_all_kinds, .of_fields = of_all_kinds, .databases = databases_};
   }
 
@@ -121,56 +121,57 @@ class ImportCommand final : public Command {
   // However it ends, deadlines are released: they are then those that the source had where its
   // commands end, as on a replica that takes over.
   int load_and_apply() {
-    Following::catch_signals();
-    complain(how_to_release(databases_));
-    if (const base::Status told = announce_holding(target_.server(), databases_);
+    migrate::Following::catch_signals();
+    complain(migrate::how_to_release(databases_));
+    if (const base::Status told = migrate::announce_holding(target_.server(), databases_);
         !told.has_value()) {
       complain(told.error().context + "; nothing was written");
       return kExitFailed;
     }
-    HeldDeadlines held = held_deadlines(/*of_all_kinds=*/finds_unfinished_);
+    migrate::HeldDeadlines held = held_deadlines(/*of_all_kinds=*/finds_unfinished_);
     int code = load(&held);
     std::fflush(stdout);
     if (code == kExitOk) {
-      code = follows_ ? follow(held)
-                      : replay_commands(parts_, target_.server(), written_databases(), held);
+      code = follows_
+                 ? follow(held)
+                 : migrate::replay_commands(parts_, target_.server(), written_databases(), held);
       std::fflush(stdout);
     }
     const int released = release(held);
     return code == kExitOk ? released : code;
   }
 
-  int follow(HeldDeadlines& held) {
+  int follow(migrate::HeldDeadlines& held) {
     const int code = following_.run(target_.server(), survey_.stream_databases, held);
     return code == kExitOk ? check_slots_stayed() : code;
   }
 
   [[nodiscard]] int check_slots_stayed() const {
-    const base::Status same = confirm_topology(seed_, topology_);
+    const base::Status same = migrate::confirm_topology(seed_, topology_);
     if (!same.has_value()) {
       complain(fmt::format("{}: {}", seed_.address, same.error().context));
     }
     return same.has_value() ? kExitOk : kExitFailed;
   }
 
-  int release(HeldDeadlines held) const {
-    const auto released = release_deadlines(target_.server(), held);
+  int release(migrate::HeldDeadlines held) const {
+    const auto released = migrate::release_deadlines(target_.server(), held);
     if (!released.has_value()) {
       complain(fmt::format("{}; keys do not expire until {} has run", released.error().context,
-                           release_command(databases_)));
+                           migrate::release_command(databases_)));
       return kExitFailed;
     }
     fmt::print("released: {} deadlines\n", *released);
     return kExitOk;
   }
 
-  base::Result<RedisServer> source_server() const {
-    OSTRAKA_ASSIGN(RedisServer server, parse_redis_url(source_));
+  base::Result<client::RedisServer> source_server() const {
+    OSTRAKA_ASSIGN(client::RedisServer server, client::parse_redis_url(source_));
     if (const char* password = std::getenv("OSTRAKA_SOURCE_PASSWORD");
         password != nullptr && server.password.empty()) {
       server.password = password;
     }
-    if (asks_for_tls(source_)) {
+    if (client::asks_for_tls(source_)) {
       server.tls = target_.server().tls;
       if (server.tls == nullptr || source_tls_.is_given()) {
         OSTRAKA_ASSIGN(server.tls, source_tls_.load());
@@ -188,9 +189,9 @@ class ImportCommand final : public Command {
       complain("--follow needs a running Redis: redis://HOST:PORT");
       return kExitUsage;
     }
-    auto parts = open_source_files(source_);
+    auto parts = migrate::open_source_files(source_);
     if (!parts.has_value()) {
-      complain(printable(parts.error().context));
+      complain(console::printable(parts.error().context));
       return kExitUsage;
     }
     parts_ = *std::move(parts);
@@ -216,8 +217,8 @@ class ImportCommand final : public Command {
   }
 
   base::Status fetch_from_masters() {
-    auto topology = takes_one_node_ ? SourceTopology{.servers = {seed_}, .slot_map = {}}
-                                    : discover_topology(seed_);
+    auto topology = takes_one_node_ ? migrate::SourceTopology{.servers = {seed_}, .slot_map = {}}
+                                    : migrate::discover_topology(seed_);
     if (!topology.has_value()) {
       return base::fail(topology.error().code, seed_.address + ": " + topology.error().context);
     }
@@ -226,26 +227,27 @@ class ImportCommand final : public Command {
       complain(fmt::format("{} belongs to a Redis Cluster: importing its {} masters", seed_.address,
                            topology_.servers.size()));
     }
-    OSTRAKA_ASSIGN(parts_,
-                   fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr));
+    OSTRAKA_ASSIGN(
+        parts_, migrate::fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr));
     return {};
   }
 
   // Databases that are there and, unless --replace, have no key.
   int look_at_target() {
-    RedisClient client;
+    client::RedisClient client;
     if (const int code = target_.connect(client); code != kExitOk) {
       return code;
     }
     client.set_limit(base::Duration::seconds(8));
-    Reply reply;
-    if (const int code = ask_in(client, databases_.home(), {"EXISTS", kPlaceKey}, reply);
+    client::Reply reply;
+    if (const int code = ask_in(client, databases_.home(), {"EXISTS", migrate::kPlaceKey}, reply);
         code != kExitOk) {
       return code;
     }
     finds_unfinished_ = reply.is_error() || reply.integer != 0;  // in doubt, look at all keys
     if (reply.integer != 0) {
-      complain(fmt::format("an earlier import has not ended: {}", how_to_release(databases_)));
+      complain(
+          fmt::format("an earlier import has not ended: {}", migrate::how_to_release(databases_)));
     }
     for (const std::uint64_t database : written_databases()) {
       if (const int code = ask_in(client, database, {"RANDOMKEY"}, reply); code != kExitOk) {
@@ -255,9 +257,10 @@ class ImportCommand final : public Command {
         return refuse_database(database, reply);
       }
       // INCR or RPUSH would build on a key that is there, and FLUSHDB would delete the others.
-      if (reply.kind != Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
+      if (reply.kind != client::Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
         complain(fmt::format(
-            "database {} has keys already, such as '{}': {}", database, printable(reply.text),
+            "database {} has keys already, such as '{}': {}", database,
+            console::printable(reply.text),
             survey_.commands > 0
                 ? "the commands of an append-only file need an empty database: empty it in the "
                   "cluster, or run BGREWRITEAOF on the source first and use --replace"
@@ -269,8 +272,8 @@ class ImportCommand final : public Command {
   }
 
   // `reply` may be an error.
-  int ask_in(RedisClient& client, std::uint64_t database,
-             std::initializer_list<std::string_view> words, Reply& reply) const {
+  int ask_in(client::RedisClient& client, std::uint64_t database,
+             std::initializer_list<std::string_view> words, client::Reply& reply) const {
     auto answer = client.call({"SELECT", std::to_string(database)});
     if (answer.has_value() && answer->is_error()) {
       return refuse_database(database, *answer);
@@ -286,15 +289,15 @@ class ImportCommand final : public Command {
     return kExitOk;
   }
 
-  static int refuse_database(std::uint64_t database, const Reply& error) {
+  static int refuse_database(std::uint64_t database, const client::Reply& error) {
     complain(fmt::format("database {}: {}; nothing was written", database, error.text));
     return kExitFailed;
   }
 
-  int load(HeldDeadlines* held) {
-    Progress progress;
-    Refusals refusals(progress);
-    KeyLoader loader(
+  int load(migrate::HeldDeadlines* held) {
+    console::Progress progress;
+    migrate::Refusals refusals(progress);
+    migrate::KeyLoader loader(
         target_.server(), held,
         [&refusals](const std::string& key, const std::string& reason) {
           refusals.add(key, reason);
@@ -305,7 +308,7 @@ class ImportCommand final : public Command {
           }
         });
     base::Status status;
-    for (const SourcePart& part : parts_) {
+    for (const migrate::SourcePart& part : parts_) {
       if (status.has_value() && part.has_snapshot) {
         status = load_snapshot(part.bytes, loader, progress);
       }
@@ -328,17 +331,18 @@ class ImportCommand final : public Command {
     return kExitOk;
   }
 
-  base::Status load_snapshot(base::ByteView dump, KeyLoader& loader, Progress& progress) {
+  base::Status load_snapshot(base::ByteView dump, migrate::KeyLoader& loader,
+                             console::Progress& progress) {
     rdb::FileReader reader(dump, /*compares=*/false);
     for (;;) {
       OSTRAKA_ASSIGN(std::optional<rdb::Piece> piece, reader.next());
       if (!piece.has_value()) {
         return {};
       }
-      if (Following::is_end_asked_for()) {
+      if (migrate::Following::is_end_asked_for()) {
         return base::fail(base::ErrorCode::cancelled, "asked to end");
       }
-      if (!applies_commands() && has_expired(*piece)) {
+      if (!applies_commands() && migrate::has_expired(*piece)) {
         ++expired_;
         continue;
       }
@@ -356,18 +360,18 @@ class ImportCommand final : public Command {
   std::string source_;
   SourceTlsFlags source_tls_;
   RedisFlags target_;
-  TargetDatabases databases_;
+  migrate::TargetDatabases databases_;
   bool takes_one_node_ = false;
   bool replaces_ = false;
   bool follows_ = false;
   bool finishes_ = false;
   bool finds_unfinished_ = false;  // kPlaceKey, of an earlier run
   std::string spool_;
-  RedisServer seed_;  // the source, if it is a server
-  SourceTopology topology_;
-  SourceParts parts_;
-  Survey survey_;
-  Following following_;
+  client::RedisServer seed_;  // the source, if it is a server
+  migrate::SourceTopology topology_;
+  migrate::SourceParts parts_;
+  migrate::Survey survey_;
+  migrate::Following following_;
   std::uint64_t sent_ = 0;
   std::uint64_t expired_ = 0;
   bool lacks_some_ = false;

@@ -1,7 +1,7 @@
 // txn: one transaction, command by command, from a terminal or standard input.
 #include "cli/commands.h"
-#include "cli/internal/redis_client.h"
 #include "cli/internal/redis_flags.h"
+#include "client/redis_client.h"
 #include "codec/resp_parser.h"
 #include "codec/time_text.h"
 
@@ -46,12 +46,12 @@ int code_of_error(std::string_view error) {
                                                                         : kExitFailed;
 }
 
-void print_reply(const Reply& reply) {
-  if (reply.kind == Reply::Kind::nil) {
+void print_reply(const client::Reply& reply) {
+  if (reply.kind == client::Reply::Kind::nil) {
     fmt::print("(nil)\n");
-  } else if (reply.kind == Reply::Kind::integer) {
+  } else if (reply.kind == client::Reply::Kind::integer) {
     fmt::print("{}\n", reply.integer);
-  } else if (reply.kind != Reply::Kind::array) {
+  } else if (reply.kind != client::Reply::Kind::array) {
     fmt::print("{}\n", reply.text);
   } else if (reply.items.empty()) {
     fmt::print("(empty)\n");
@@ -146,7 +146,7 @@ class TxnCommand final : public Command {
       return code;
     }
     client_.set_limit(kAnswerLimit);
-    Reply reply;
+    client::Reply reply;
     if (database_ != 0) {
       code = call({"SELECT", std::to_string(database_)}, {}, reply).code;
     }
@@ -193,7 +193,7 @@ class TxnCommand final : public Command {
       fmt::print("rolled back\n");
       return {.code = kExitFailed, .is_final = true};
     }
-    Reply reply;
+    client::Reply reply;
     const Outcome outcome = call(*words, place, reply);
     if (outcome.code == kExitOk) {
       print_reply(reply);
@@ -201,8 +201,9 @@ class TxnCommand final : public Command {
     return outcome;
   }
 
-  Outcome call(const std::vector<std::string>& words, const std::string& place, Reply& reply) {
-    base::Result<Reply> answer =
+  Outcome call(const std::vector<std::string>& words, const std::string& place,
+               client::Reply& reply) {
+    base::Result<client::Reply> answer =
         client_.call(std::vector<std::string_view>(words.begin(), words.end()));
     if (!answer.has_value()) {
       server_.complain(answer.error());
@@ -217,7 +218,7 @@ class TxnCommand final : public Command {
   }
 
   int commit() {
-    const base::Result<Reply> answer = client_.call({"OSTRAKA.COMMIT"});
+    const base::Result<client::Reply> answer = client_.call({"OSTRAKA.COMMIT"});
     if (!answer.has_value()) {
       server_.complain(answer.error());
       return kExitUnknown;
@@ -231,7 +232,7 @@ class TxnCommand final : public Command {
   }
 
   RedisFlags server_;
-  RedisClient client_;
+  client::RedisClient client_;
   std::uint32_t database_ = 0;
   bool is_read_only_ = false;
   bool is_snapshot_ = false;

@@ -2,7 +2,7 @@
 
 #include "cli/commands.h"
 #include "cli/internal/password_flags.h"
-#include "cli/internal/printable.h"
+#include "console/printable.h"
 
 #include <fmt/format.h>
 
@@ -17,12 +17,12 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 const base::Duration kAdminLimit = base::Duration::seconds(15);
-const EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
+const client::EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
 
 // One request to one node.
 class NodeRequest {
  public:
-  NodeRequest(std::string address, HttpCall call)
+  NodeRequest(std::string address, client::HttpCall call)
       : address_(std::move(address)), call_(std::move(call)) {}
 
   Answer run() {
@@ -34,7 +34,8 @@ class NodeRequest {
         return {.code = kExitUnreachable, .complaint = complaint(alive.error())};
       }
     }
-    const auto answer = http_call(address_, call_, reads ? kSilenceMax : kAdminLimit);
+    const auto answer =
+        client::http_call(address_, call_, reads ? client::kSilenceMax : kAdminLimit);
     if (answer.has_value()) {
       Answer judged = judge(*answer);
       may_try_next_ = reads && judged.code != kExitOk && judged.code != kExitFailed;
@@ -58,17 +59,17 @@ class NodeRequest {
   [[nodiscard]] bool may_try_next() const { return may_try_next_; }
 
  private:
-  [[nodiscard]] base::Result<HttpAnswer> get(const char* path) const {
-    return http_call(address_, {.path = path, .tls = call_.tls}, kSilenceMax);
+  [[nodiscard]] base::Result<client::HttpAnswer> get(const char* path) const {
+    return client::http_call(address_, {.path = path, .tls = call_.tls}, client::kSilenceMax);
   }
 
   [[nodiscard]] std::string complaint(const base::Error& error) const {
-    EndpointFlag flag = kHttpFlag;
+    client::EndpointFlag flag = kHttpFlag;
     flag.uses_tls = call_.tls != nullptr;
-    return complaint_about(address_, error, flag);
+    return client::complaint_about(address_, error, flag);
   }
 
-  [[nodiscard]] Answer judge(const HttpAnswer& answer) const {
+  [[nodiscard]] Answer judge(const client::HttpAnswer& answer) const {
     Json json = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
     if (!json.is_object()) {
       return {.code = kExitFailed, .complaint = complaint({base::ErrorCode::malformed, {}})};
@@ -123,7 +124,7 @@ class NodeRequest {
   }
 
   std::string address_;
-  HttpCall call_;
+  client::HttpCall call_;
   bool may_try_next_ = false;
 };
 
@@ -177,14 +178,15 @@ std::string cell(const Json& row, const char* key) {
   return at->is_string() ? at->get<std::string>() : at->dump();
 }
 
-Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call) {
-  const auto listed = parse_endpoints(endpoint.address, PortKind::http, "--endpoint");
+Answer ask_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
+  const auto listed =
+      client::parse_endpoints(endpoint.address, client::PortKind::http, "--endpoint");
   if (!listed.has_value()) {
     return {.code = kExitUsage, .complaint = listed.error().context};
   }
   Answer answer;
   std::string complaints;
-  for (const ListedEndpoint& each : *listed) {
+  for (const client::ListedEndpoint& each : *listed) {
     const auto credentials = endpoint.tls.load_for(each);
     if (!credentials.has_value()) {
       return {.code = kExitUsage, .complaint = credentials.error().context};
@@ -202,7 +204,7 @@ Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call) {
   return answer;
 }
 
-int ask(const AdminEndpoint& endpoint, HttpCall call, Json& out) {
+int ask(const AdminEndpoint& endpoint, client::HttpCall call, Json& out) {
   Answer answer = ask_quietly(endpoint, std::move(call));
   if (answer.code != kExitOk) {
     complain(answer.complaint);
@@ -216,7 +218,7 @@ void print_table(const Json& rows, const std::vector<const char*>& columns) {
   for (const char* column : columns) {
     std::size_t width = std::string_view(column).size();
     for (const Json& row : rows) {
-      width = std::max(width, printable(cell(row, column)).size());
+      width = std::max(width, console::printable(cell(row, column)).size());
     }
     widths.push_back(width);
   }
@@ -226,7 +228,7 @@ void print_table(const Json& rows, const std::vector<const char*>& columns) {
   fmt::print("\n");
   for (const Json& row : rows) {
     for (std::size_t i = 0; i < columns.size(); ++i) {
-      fmt::print("{:<{}}  ", printable(cell(row, columns[i])), widths[i]);
+      fmt::print("{:<{}}  ", console::printable(cell(row, columns[i])), widths[i]);
     }
     fmt::print("\n");
   }

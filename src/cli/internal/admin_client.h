@@ -3,9 +3,9 @@
 // Blocking; for one thread. Errors are complained about here and come back as exit codes.
 #pragma once
 
-#include "cli/internal/endpoint.h"
-#include "cli/internal/http_client.h"
 #include "cli/internal/tls_flags.h"
+#include "client/endpoint_errors.h"
+#include "client/http_client.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -31,9 +31,10 @@ struct Answer {
   std::string complaint = {};  // when it is an error
 };
 
-[[nodiscard]] Answer ask_quietly(const AdminEndpoint& endpoint, HttpCall call);
+[[nodiscard]] Answer ask_quietly(const AdminEndpoint& endpoint, client::HttpCall call);
 // Prints the error and gives its exit code, or fills `out`.
-[[nodiscard]] int ask(const AdminEndpoint& endpoint, HttpCall call, nlohmann::ordered_json& out);
+[[nodiscard]] int ask(const AdminEndpoint& endpoint, client::HttpCall call,
+                      nlohmann::ordered_json& out);
 
 // About a reply with status 401; `flag` is the one that gives the password.
 [[nodiscard]] std::string password_complaint(const std::string& address, bool was_given,

@@ -19,7 +19,8 @@ base::Error error_in(const std::string& reply) {
       at != std::string::npos) {
     return {base::ErrorCode::clocks_differ, reply.substr(at)};
   }
-  if (is_passing(reply) || reply.starts_with("TOOSTALE") || reply.starts_with("ERR DB index")) {
+  if (client::is_passing(reply) || reply.starts_with("TOOSTALE") ||
+      reply.starts_with("ERR DB index")) {
     return {base::ErrorCode::busy, reply};
   }
   if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::past_is_gone)))) {
@@ -28,23 +29,24 @@ base::Error error_in(const std::string& reply) {
   if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::not_found)))) {
     return {base::ErrorCode::not_found, "a keyspace was made or dropped meanwhile"};
   }
-  return {base::ErrorCode::invalid_argument,
-          is_unknown_command(reply) ? "this server is no Ostraka that knows backups" : reply};
+  return {base::ErrorCode::invalid_argument, client::is_unknown_command(reply)
+                                                 ? "this server is no Ostraka that knows backups"
+                                                 : reply};
 }
 
 }  // namespace
 
-BackupClient::BackupClient(RedisServer server, Options options, Progress& progress)
+BackupClient::BackupClient(client::RedisServer server, Options options, console::Progress& progress)
     : server_(std::move(server)), options_(options), progress_(progress) {}
 
-base::Result<Reply> BackupClient::call_once(const std::vector<std::string>& words,
-                                            std::uint32_t database) {
+base::Result<client::Reply> BackupClient::call_once(const std::vector<std::string>& words,
+                                                    std::uint32_t database) {
   if (!client_.has_value()) {
     OSTRAKA_ASSIGN(client_, server_.connect(kBackupAnswerMax));
     database_ = 0;
   }
   if (database != database_) {
-    OSTRAKA_ASSIGN(Reply selected, client_->call({"SELECT", std::to_string(database)}));
+    OSTRAKA_ASSIGN(client::Reply selected, client_->call({"SELECT", std::to_string(database)}));
     if (selected.is_error()) {
       return selected;
     }
@@ -54,10 +56,10 @@ base::Result<Reply> BackupClient::call_once(const std::vector<std::string>& word
   return client_->call(views);
 }
 
-base::Result<Reply> BackupClient::call(const std::vector<std::string>& words,
-                                       std::uint32_t database) {
+base::Result<client::Reply> BackupClient::call(const std::vector<std::string>& words,
+                                               std::uint32_t database) {
   for (const auto since = std::chrono::steady_clock::now();;) {
-    base::Result<Reply> reply = call_once(words, database);
+    base::Result<client::Reply> reply = call_once(words, database);
     if (!reply.has_value()) {
       client_.reset();
       if (reply.error().code == base::ErrorCode::unauthenticated) {
@@ -89,19 +91,20 @@ base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
 }
 
 base::Result<std::string> BackupClient::identity() {
-  OSTRAKA_ASSIGN(Reply reply, call({kBackupCommand, "IDENTITY"}));
+  OSTRAKA_ASSIGN(client::Reply reply, call({kBackupCommand, "IDENTITY"}));
   return std::move(reply.text);
 }
 
 base::Result<std::uint64_t> BackupClient::home_history_ms() {
-  OSTRAKA_ASSIGN(const Reply reply, call({kBackupCommand, "HISTORY"}));
+  OSTRAKA_ASSIGN(const client::Reply reply, call({kBackupCommand, "HISTORY"}));
   return static_cast<std::uint64_t>(reply.integer);
 }
 
 base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(codec::Moment moment) {
-  OSTRAKA_ASSIGN(const Reply reply, call({kBackupCommand, "KEYSPACES", std::to_string(moment)}));
+  OSTRAKA_ASSIGN(const client::Reply reply,
+                 call({kBackupCommand, "KEYSPACES", std::to_string(moment)}));
   std::vector<model::KeyspaceRecord> records;
-  for (const Reply& item : reply.items) {
+  for (const client::Reply& item : reply.items) {
     OSTRAKA_ASSIGN(records.emplace_back(), backup::decode_keyspace(item.text));
   }
   return records;
@@ -113,7 +116,7 @@ base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
     words.push_back(std::to_string(each.keyspace.value()));
     words.push_back(std::to_string(each.from));
   }
-  OSTRAKA_ASSIGN(const Reply reply, call(words));
+  OSTRAKA_ASSIGN(const client::Reply reply, call(words));
   if (reply.items.size() != 2 * holds.size()) {
     return base::fail(base::ErrorCode::malformed, fmt::format("the answer to {}", words[1]));
   }
@@ -145,7 +148,7 @@ void BackupClient::let_go(codec::Moment moment, std::span<const backup::Hold> ho
 base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Moment moment,
                                              const backup::Place& place) {
   OSTRAKA_ASSIGN(
-      Reply reply,
+      client::Reply reply,
       call({kBackupCommand, "ROWS", std::to_string(part.keyspace.id.value()),
             std::to_string(moment), std::to_string(part.since), place.position, place.cursor}));
   return std::move(reply.text);
@@ -158,7 +161,7 @@ base::Result<std::string> BackupClient::gather(const backup::Part& part,
   if (options_.skips_absent) {
     words.emplace_back("SKIP");
   }
-  base::Result<Reply> reply = call(words);
+  base::Result<client::Reply> reply = call(words);
   if (reply.has_value()) {
     return std::move(reply->text);
   }

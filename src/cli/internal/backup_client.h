@@ -6,8 +6,8 @@
 #pragma once
 
 #include "backup/create.h"
-#include "cli/internal/progress.h"
-#include "cli/internal/redis_server.h"
+#include "client/redis_server.h"
+#include "console/progress.h"
 
 #include <chrono>
 #include <cstdint>
@@ -25,16 +25,16 @@ class BackupClient final : public backup::Source {
     bool takes_any_clocks = false;  // a moment is fixed however far it is ahead of a shard
     bool skips_absent = false;      // leaderless keyspaces are read from the members that answer
   };
-  BackupClient(RedisServer server, Options options, Progress& progress);
+  BackupClient(client::RedisServer server, Options options, console::Progress& progress);
 
   // A database that the node has not heard of yet is waited for.
-  [[nodiscard]] base::Result<Reply> call(const std::vector<std::string>& words,
-                                         std::uint32_t database = 0);
+  [[nodiscard]] base::Result<client::Reply> call(const std::vector<std::string>& words,
+                                                 std::uint32_t database = 0);
   // Between two attempts at something that has not come about since `since`; the error when the
   // patience is over.
   [[nodiscard]] base::Status wait(std::chrono::steady_clock::time_point since,
                                   const std::string& problem);
-  [[nodiscard]] const RedisServer& server() const { return server_; }
+  [[nodiscard]] const client::RedisServer& server() const { return server_; }
 
   [[nodiscard]] base::Result<std::string> identity() override;
   [[nodiscard]] base::Result<std::uint64_t> home_history_ms() override;
@@ -52,15 +52,15 @@ class BackupClient final : public backup::Source {
                                                  const backup::Place& place) override;
 
  private:
-  [[nodiscard]] base::Result<Reply> call_once(const std::vector<std::string>& words,
-                                              std::uint32_t database);
+  [[nodiscard]] base::Result<client::Reply> call_once(const std::vector<std::string>& words,
+                                                      std::uint32_t database);
   [[nodiscard]] base::Result<std::vector<codec::FixedMoment>> hold(
       std::vector<std::string> words, std::span<const backup::Hold> holds);
 
-  RedisServer server_;
+  client::RedisServer server_;
   Options options_;
-  Progress& progress_;
-  std::optional<RedisClient> client_;
+  console::Progress& progress_;
+  std::optional<client::RedisClient> client_;
   std::uint32_t database_ = 0;  // of the connection
 };
 

@@ -2,7 +2,7 @@
 
 #include "cli/commands.h"
 #include "cli/internal/admin_client.h"
-#include "cli/internal/progress.h"
+#include "console/progress.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -127,7 +127,7 @@ std::vector<std::vector<std::string>> verify_points(port::FileSystem& files,
   for (const backup::Manifest& point : points) {
     all += point.bytes();
   }
-  Progress progress;
+  console::Progress progress;
   std::uint64_t done = 0;
   std::vector<std::vector<std::string>> troubles;
   for (const backup::Manifest& point : points) {

@@ -1,6 +1,6 @@
 #include "cli/internal/demo_cluster.h"
 
-#include "cli/internal/http_client.h"
+#include "client/http_client.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
@@ -226,7 +226,8 @@ std::size_t DemoCluster::find_leader() const {
     if (node.process <= 0) {
       continue;
     }
-    const auto answer = http_call(node.http, {.path = "/status"}, base::Duration::seconds(2));
+    const auto answer =
+        client::http_call(node.http, {.path = "/status"}, base::Duration::seconds(2));
     if (!answer.has_value()) {
       continue;
     }
@@ -247,7 +248,7 @@ std::size_t DemoCluster::count_whole() const {
     return 0;
   }
   const auto answer =
-      http_call(nodes_[leader].http, {.path = "/status"}, base::Duration::seconds(2));
+      client::http_call(nodes_[leader].http, {.path = "/status"}, base::Duration::seconds(2));
   const auto status = nlohmann::json::parse(answer.has_value() ? answer->body : "", nullptr,
                                             /*allow_exceptions=*/false);
   std::size_t whole = 0;

@@ -1,7 +1,7 @@
 #include "cli/internal/demo_load.h"
 
 #include "cli/internal/demo_data.h"
-#include "cli/internal/redis_client.h"
+#include "client/redis_client.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -95,12 +95,12 @@ bool pipe_through_redis_cli(const std::string& port, std::string_view input, std
 
 bool pipe_through_own_client(const std::string& address, std::string_view input,
                              std::uint32_t count) {
-  base::Result<RedisClient> client = RedisClient::connect(address, "", kWriteLimit);
+  base::Result<client::RedisClient> client = client::RedisClient::connect(address, "", kWriteLimit);
   if (!client.has_value() || !client->send(input).has_value()) {
     return false;
   }
   for (std::uint32_t i = 0; i < count; ++i) {
-    const base::Result<Reply> reply = client->receive();
+    const base::Result<client::Reply> reply = client->receive();
     if (!reply.has_value() || !reply->is_ok()) {
       return false;
     }
@@ -151,7 +151,7 @@ bool BulkLoader::load(std::uint32_t count) {
     for (std::uint32_t i = first; i < end; ++i) {
       const std::string key = demo_key(i);
       const std::string value = demo_value(i);
-      append_request(requests, std::array<std::string_view, 3>{"SET", key, value});
+      client::append_request(requests, std::array<std::string_view, 3>{"SET", key, value});
     }
     const auto limit = Clock::now() + std::chrono::seconds(60);
     while (!send_batch(requests, end - first)) {
@@ -185,19 +185,19 @@ std::string Probe::value(std::uint32_t number) { return fmt::format("probe value
 
 void Probe::run() {
   std::size_t node = 0;
-  base::Result<RedisClient> client = base::fail(base::ErrorCode::connection_closed);
+  base::Result<client::RedisClient> client = base::fail(base::ErrorCode::connection_closed);
   auto last = Clock::now();
   while (!stop_.load()) {
     if (!client.has_value()) {
       node = (node + 1) % nodes_.size();
-      client = RedisClient::connect(nodes_[node].redis, "", kWriteLimit);
+      client = client::RedisClient::connect(nodes_[node].redis, "", kWriteLimit);
       if (!client.has_value()) {
         std::this_thread::sleep_for(std::chrono::milliseconds(5));
         continue;
       }
     }
     const std::string record = key(acknowledged_);
-    const base::Result<Reply> reply = client->call({"SET", record, value(acknowledged_)});
+    const base::Result<client::Reply> reply = client->call({"SET", record, value(acknowledged_)});
     if (!reply.has_value()) {
       client = std::unexpected(reply.error());
       continue;
@@ -218,13 +218,14 @@ CheckResult check_node(const DemoNode& node, std::uint32_t records, std::uint32_
                        bool own_copy) {
   CheckResult result;
   result.expected = records + probes;
-  base::Result<RedisClient> client = RedisClient::connect(node.redis, "", kWriteLimit);
+  base::Result<client::RedisClient> client =
+      client::RedisClient::connect(node.redis, "", kWriteLimit);
   if (!client.has_value()) {
     result.problem = client.error().to_string();
     return result;
   }
   if (own_copy) {
-    const base::Result<Reply> reply = client->call({"READONLY"});
+    const base::Result<client::Reply> reply = client->call({"READONLY"});
     if (!reply.has_value() || !reply->is_ok()) {
       result.problem = "READONLY was refused";
       return result;
@@ -237,7 +238,7 @@ CheckResult check_node(const DemoNode& node, std::uint32_t records, std::uint32_
     }
     std::vector<std::string_view> words{"MGET"};
     words.insert(words.end(), keys.begin(), keys.end());
-    const base::Result<Reply> reply = client->call(words);
+    const base::Result<client::Reply> reply = client->call(words);
     if (!reply.has_value() || reply->items.size() != keys.size()) {
       result.problem = reply.has_value() ? reply->text : reply.error().to_string();
       return result;

@@ -1,7 +1,7 @@
 #include "cli/internal/demo_shards.h"
 
-#include "cli/internal/http_client.h"
-#include "cli/internal/redis_client.h"
+#include "client/http_client.h"
+#include "client/redis_client.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
@@ -24,8 +24,8 @@ constexpr std::uint32_t kRecords = 3'000;
 constexpr const char* kDatabase = "16";
 const base::Duration kRequestLimit = base::Duration::seconds(10);
 
-Json ask(const DemoNode& node, const HttpCall& call) {
-  const auto answer = http_call(node.http, call, kRequestLimit);
+Json ask(const DemoNode& node, const client::HttpCall& call) {
+  const auto answer = client::http_call(node.http, call, kRequestLimit);
   return Json::parse(answer.has_value() && answer->status == 200 ? answer->body : "", nullptr,
                      /*allow_exceptions=*/false);
 }
@@ -59,7 +59,7 @@ bool wait_for(const std::function<bool()>& condition) {
 
 // Writes the records, or reads them; returns how many were right.
 std::uint32_t run_records(const DemoNode& node, std::string_view command) {
-  auto client = RedisClient::connect(node.redis, {}, kRequestLimit);
+  auto client = client::RedisClient::connect(node.redis, {}, kRequestLimit);
   if (!client.has_value() || !client->call({"SELECT", kDatabase}).has_value()) {
     return 0;
   }
@@ -67,7 +67,7 @@ std::uint32_t run_records(const DemoNode& node, std::string_view command) {
   for (std::uint32_t i = 0; i < kRecords; ++i) {
     const std::string key = fmt::format("user:{}", i);
     const std::string value = fmt::format("name of {}", i);
-    const base::Result<Reply> reply =
+    const base::Result<client::Reply> reply =
         command == "SET" ? client->call({command, key, value}) : client->call({command, key});
     if (!reply.has_value()) {
       return right;

@@ -1,8 +1,8 @@
 #include "cli/internal/redis_flags.h"
 
 #include "cli/commands.h"
-#include "cli/internal/endpoint.h"
 #include "cli/internal/password_flags.h"
+#include "client/endpoint_errors.h"
 
 #include <fmt/format.h>
 
@@ -11,19 +11,19 @@
 namespace ostraka::cli {
 namespace {
 
-std::string complaint_of(const RedisServer& server, const base::Error& error) {
-  return complaint_about(
+std::string complaint_of(const client::RedisServer& server, const base::Error& error) {
+  return client::complaint_about(
       server.address, error,
       {.example = "127.0.0.1:6379", .kind = "Redis", .uses_tls = server.tls != nullptr});
 }
 
 // Connects, and makes sure that a Redis server answers.
-base::Result<RedisClient> reach(const RedisServer& server) {
-  OSTRAKA_ASSIGN(RedisClient client, server.connect(kSilenceMax));
+base::Result<client::RedisClient> reach(const client::RedisServer& server) {
+  OSTRAKA_ASSIGN(client::RedisClient client, server.connect(client::kSilenceMax));
   if (!server.password.empty() || !server.user.empty()) {
     return client;
   }
-  OSTRAKA_ASSIGN(const Reply alive, client.call({"PING"}));
+  OSTRAKA_ASSIGN(const client::Reply alive, client.call({"PING"}));
   if (alive.is_connection_limit()) {
     return base::fail(base::ErrorCode::busy, alive.text);
   }
@@ -47,13 +47,13 @@ void RedisFlags::declare(CLI::App& app) {
 }
 
 int RedisFlags::load() {
-  const auto endpoints = parse_endpoints(endpoints_, PortKind::redis, "--endpoint");
+  const auto endpoints = client::parse_endpoints(endpoints_, client::PortKind::redis, "--endpoint");
   if (!endpoints.has_value()) {
     cli::complain(endpoints.error().context);
     return kExitUsage;
   }
   candidates_.clear();
-  for (const ListedEndpoint& endpoint : *endpoints) {
+  for (const client::ListedEndpoint& endpoint : *endpoints) {
     auto credentials = tls_.load_for(endpoint);
     if (!credentials.has_value()) {
       cli::complain(credentials.error().context);
@@ -68,10 +68,10 @@ int RedisFlags::load() {
   return kExitOk;
 }
 
-int RedisFlags::connect(RedisClient& client) {
+int RedisFlags::connect(client::RedisClient& client) {
   std::vector<std::string> complaints;
-  for (const RedisServer& candidate : candidates_) {
-    base::Result<RedisClient> connected = reach(candidate);
+  for (const client::RedisServer& candidate : candidates_) {
+    base::Result<client::RedisClient> connected = reach(candidate);
     if (connected.has_value()) {
       client = *std::move(connected);
       server_ = candidate;

@@ -3,9 +3,9 @@
 // Threads: one. Where something is wrong a line is printed, and the exit code returned.
 #pragma once
 
-#include "cli/internal/redis_client.h"
-#include "cli/internal/redis_server.h"
 #include "cli/internal/tls_flags.h"
+#include "client/redis_client.h"
+#include "client/redis_server.h"
 
 #include <CLI/CLI.hpp>
 
@@ -22,9 +22,9 @@ class RedisFlags {
   [[nodiscard]] int load();
   [[nodiscard]] const TlsFlags& tls() const { return tls_; }
   // After connect(): the endpoint that answered.
-  [[nodiscard]] const RedisServer& server() const { return server_; }
+  [[nodiscard]] const client::RedisServer& server() const { return server_; }
   // Requires load(). Tries the endpoints in order until one answers.
-  [[nodiscard]] int connect(RedisClient& client);
+  [[nodiscard]] int connect(client::RedisClient& client);
   // About a call that got no answer.
   void complain(const base::Error& error) const;
 
@@ -32,8 +32,8 @@ class RedisFlags {
   std::string endpoints_ = "127.0.0.1:6379";
   std::string user_;
   std::string password_;
-  std::vector<RedisServer> candidates_;
-  RedisServer server_;
+  std::vector<client::RedisServer> candidates_;
+  client::RedisServer server_;
   TlsFlags tls_;
 };
 

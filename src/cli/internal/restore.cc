@@ -4,16 +4,16 @@
 #include "base/hash.h"
 #include "cli/commands.h"
 #include "cli/internal/backup_report.h"
-#include "cli/internal/key_loader.h"
-#include "cli/internal/refusals.h"
 #include "cli/internal/restore_keyspaces.h"
-#include "cli/internal/whole_keys.h"
 #include "codec/gathered.h"
 #include "codec/position.h"
 #include "codec/resp_number.h"
 #include "gateway/resp/server_info.h"
 #include "gateway/resp/stored_code.h"
 #include "kv/dump.h"
+#include "migrate/load/key_loader.h"
+#include "migrate/load/rejections.h"
+#include "migrate/load/value_assembler.h"
 
 #include <fmt/format.h>
 
@@ -50,7 +50,7 @@ base::Result<model::Directory> directory_in(kv::Dump& home) {
 
 class Restore {
  public:
-  Restore(port::FileSystem& files, BackupClient& client, Progress& progress,
+  Restore(port::FileSystem& files, BackupClient& client, console::Progress& progress,
           const RestoreOptions& options)
       : files_(files), client_(client), progress_(progress), options_(options) {}
 
@@ -81,7 +81,7 @@ class Restore {
     for (const model::KeyspaceRecord& keyspace : there) {
       databases.insert(keyspace.database);
     }
-    OSTRAKA_ASSIGN(const Reply note, client_.call({kBackupCommand, "RESTORING"}));
+    OSTRAKA_ASSIGN(const client::Reply note, client_.call({kBackupCommand, "RESTORING"}));
     has_note_ = !note.text.empty();
     const bool goes_on = read_note(note.text);
     for (const std::uint32_t database : databases) {
@@ -218,12 +218,12 @@ class Restore {
   base::Result<bool> has_keys(std::uint32_t database) {
     OSTRAKA_ASSIGN(const auto there, keyspaces_.find(database));
     if (!there.has_value() || !backup::is_leaderless(*there)) {
-      OSTRAKA_ASSIGN(const Reply key, client_.call({"RANDOMKEY"}, database));
-      return key.kind != Reply::Kind::nil;
+      OSTRAKA_ASSIGN(const client::Reply key, client_.call({"RANDOMKEY"}, database));
+      return key.kind != client::Reply::Kind::nil;
     }
     std::string cursor = "0";
     do {
-      OSTRAKA_ASSIGN(const Reply page, client_.call({"SCAN", cursor}, database));
+      OSTRAKA_ASSIGN(const client::Reply page, client_.call({"SCAN", cursor}, database));
       if (page.items.size() != 2 || !page.items[1].items.empty()) {
         return true;
       }
@@ -254,7 +254,7 @@ class Restore {
                             std::size_t bytes) {
     const Reached before(loading.database, loading.keys++);
     const bool goes_on = with_keys_.contains(loading.database);
-    const bool has_expired = expires_ms.has_value() && *expires_ms <= now_ms();
+    const bool has_expired = expires_ms.has_value() && *expires_ms <= client::now_ms();
     expired_ += has_expired ? 1 : 0;
     // The run before may have left a part of one that has expired, with no deadline yet.
     if (goes_on ? before < done_ : has_expired) {
@@ -280,7 +280,7 @@ class Restore {
     if (restored.keyspace.has_value()) {
       OSTRAKA_ASSIGN(own, open(restored.keyspace, moment_));
     }
-    WholeKeys whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
+    migrate::WholeKeys whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
       OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
       return is_wanted ? loader_.add(key) : base::Status();
     });
@@ -350,11 +350,11 @@ class Restore {
 
   port::FileSystem& files_;
   BackupClient& client_;
-  Progress& progress_;
+  console::Progress& progress_;
   const RestoreOptions& options_;
   RestoredKeyspaces keyspaces_{client_, options_.http};
-  Refusals refusals_{progress_};
-  KeyLoader loader_{
+  migrate::Refusals refusals_{progress_};
+  migrate::KeyLoader loader_{
       client_.server(), nullptr,
       [this](const std::string& key, const std::string& reason) { refusals_.add(key, reason); },
       [this](const std::string& problem) {
@@ -396,7 +396,7 @@ int refuse_restore(const base::Error& error, int code_of_wrong_input) {
 }  // namespace
 
 int restore_backup(port::FileSystem& files, const backup::Folder& folder, BackupClient& client,
-                   Progress& progress, const RestoreOptions& options) {
+                   console::Progress& progress, const RestoreOptions& options) {
   Restore restore(files, client, progress, options);
   const auto refuse = [&progress](const base::Status& status, int code_of_wrong_input) {
     progress.end();

@@ -5,8 +5,8 @@
 
 #include "backup/plan.h"
 #include "cli/internal/backup_client.h"
-#include "cli/internal/progress.h"
 #include "cli/internal/restore_keyspaces.h"
+#include "console/progress.h"
 #include "port/file_system.h"
 
 #include <string>
@@ -20,7 +20,7 @@ struct RestoreOptions {
 };
 
 [[nodiscard]] int restore_backup(port::FileSystem& files, const backup::Folder& folder,
-                                 BackupClient& client, Progress& progress,
+                                 BackupClient& client, console::Progress& progress,
                                  const RestoreOptions& options);
 
 }  // namespace ostraka::cli

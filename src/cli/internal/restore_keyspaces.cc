@@ -1,7 +1,7 @@
 #include "cli/internal/restore_keyspaces.h"
 
 #include "cli/internal/admin_client.h"
-#include "cli/internal/http_client.h"
+#include "client/http_client.h"
 #include "model/replication_descriptor.h"
 #include "model/replication_names.h"
 
@@ -110,19 +110,20 @@ std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::si
 // `busy`: it may be asked again.
 base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
                                                             const nlohmann::ordered_json& body) {
-  const auto answer = http_call(http_.address,
-                                {.method = body.is_null() ? "GET" : "POST",
-                                 .path = "/admin/" + what,
-                                 .body = body.is_null() ? "" : to_body(body),
-                                 .password = http_.password,
-                                 .tls = http_.tls.get()},
-                                body.is_null() ? kSilenceMax : kKeyspaceAnswerMax);
+  const auto answer = client::http_call(http_.address,
+                                        {.method = body.is_null() ? "GET" : "POST",
+                                         .path = "/admin/" + what,
+                                         .body = body.is_null() ? "" : to_body(body),
+                                         .password = http_.password,
+                                         .tls = http_.tls.get()},
+                                        body.is_null() ? client::kSilenceMax : kKeyspaceAnswerMax);
   if (!answer.has_value()) {
-    return base::fail(base::ErrorCode::busy, complaint_about(http_.address, answer.error(),
-                                                             {.example = "127.0.0.1:8379",
-                                                              .kind = "HTTP",
-                                                              .uses_tls = http_.tls != nullptr,
-                                                              .name = "--http"}));
+    return base::fail(base::ErrorCode::busy,
+                      client::complaint_about(http_.address, answer.error(),
+                                              {.example = "127.0.0.1:8379",
+                                               .kind = "HTTP",
+                                               .uses_tls = http_.tls != nullptr,
+                                               .name = "--http"}));
   }
   if (answer->status == 401) {
     return base::fail(base::ErrorCode::invalid_argument,

@@ -17,7 +17,7 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load() const {
 }
 
 base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load_for(
-    const ListedEndpoint& endpoint) const {
+    const client::ListedEndpoint& endpoint) const {
   const bool uses_tls = is_on_ || endpoint.uses_tls.value_or(false);
   if (!uses_tls && (!authorities_.empty() || !certificate_.empty())) {
     // Otherwise the password would be sent in the clear while the user believes that it is not.

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "cli/internal/connection/endpoint_list.h"
+#include "client/endpoint_list.h"
 #include "tls/credentials.h"
 
 #include <CLI/CLI.hpp>
@@ -22,7 +22,7 @@ class TlsFlags {
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load(bool uses_tls) const;
   // With TLS if --tls or the URL of the endpoint asks for it.
   [[nodiscard]] base::Result<std::shared_ptr<const tls::Credentials>> load_for(
-      const ListedEndpoint& endpoint) const;
+      const client::ListedEndpoint& endpoint) const;
 
  private:
   bool is_on_ = false;

@@ -1,0 +1,342 @@
+#include "migrate/dump/dump_keys.h"
+
+#include "client/redis_server.h"
+#include "codec/resp_number.h"
+#include "console/printable.h"
+#include "migrate/dump/large_value.h"
+#include "rdb/encoding.h"
+#include "rdb/timed_hash.h"
+#include "rdb/value.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <map>
+#include <optional>
+#include <ranges>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ostraka::migrate {
+namespace {
+
+constexpr std::uint64_t kDatabases = 16;
+// Of a server that does not tell which ones have keys.
+constexpr std::uint64_t kDatabasesTriedMax = 65'536;
+constexpr std::size_t kFooterBytes = 10;
+constexpr std::string_view kDeadline = "PEXPIRETIME";
+// DBSIZE walks over all keys before it answers.
+const base::Duration kCountAnswerMax = base::Duration::seconds(600);
+const base::Duration kCopyAnswerMax = base::Duration::seconds(30);
+constexpr int kRecountsMax = 3;
+
+using Keys = std::vector<std::string_view>;
+
+struct Recount {
+  std::uint64_t counted = 0;
+  std::uint64_t listed = 0;
+  std::vector<Keys> unwritten;  // in pages
+};
+
+struct Listed {
+  int walk = 0;  // the last one that returned the key
+  bool is_written = false;
+};
+
+class Copier {
+ public:
+  Copier(client::RedisClient& client, rdb::FileWriter& writer, const CopyOptions& options,
+         const OnCopied& on_copied)
+      : client_(client), writer_(writer), options_(options), on_copied_(on_copied) {}
+
+  base::Result<CopiedKeys> run() {
+    OSTRAKA_TRY(copy_libraries());
+    OSTRAKA_ASSIGN(const client::Reply deadline, client_.call({kDeadline, ""}));
+    tells_deadlines_ = !deadline.is_error();
+    std::optional<std::set<std::uint64_t>> listed = std::set<std::uint64_t>();
+    if (!is_export()) {
+      OSTRAKA_ASSIGN(listed, databases_with_keys());
+    }
+    OSTRAKA_ASSIGN(const std::uint64_t copied,
+                   copy_first(listed ? kDatabases : kDatabasesTriedMax));
+    if (copied == kDatabasesTriedMax) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "it has too many databases to try them all: allow this user INFO");
+    }
+    for (const std::uint64_t database : listed.value_or(std::set<std::uint64_t>())) {
+      if (database >= copied) {
+        OSTRAKA_TRY(client::ask(client_, {"SELECT", std::to_string(database)}));
+        OSTRAKA_TRY(copy_database(database));
+      }
+    }
+    return copied_;
+  }
+
+ private:
+  [[nodiscard]] bool is_export() const { return options_.purpose == CopyPurpose::export_file; }
+
+  // From lines such as "db20:keys=1,expires=0". Nothing: it does not tell.
+  base::Result<std::optional<std::set<std::uint64_t>>> databases_with_keys() {
+    OSTRAKA_ASSIGN(const client::Reply info, client_.call({"INFO", "keyspace"}));
+    if (info.is_error()) {
+      return std::nullopt;
+    }
+    std::set<std::uint64_t> databases;
+    for (const auto part : std::views::split(info.text, '\n')) {
+      const std::string_view line(part.begin(), part.end());
+      const auto number = line.starts_with("db")
+                              ? codec::parse_resp_unsigned(line.substr(2, line.find(':') - 2))
+                              : std::nullopt;
+      if (number) {
+        databases.insert(*number);
+      }
+    }
+    return databases;
+  }
+
+  // Gives how many of them the server has.
+  base::Result<std::uint64_t> copy_first(std::uint64_t databases) {
+    for (std::uint64_t database = 0; database < databases; ++database) {
+      OSTRAKA_ASSIGN(const client::Reply selected,
+                     client_.call({"SELECT", std::to_string(database)}));
+      // Any other refusal would leave the remaining databases out.
+      const bool is_absent = selected.text.contains("out of range") ||
+                             selected.text.contains("cluster mode") ||
+                             (!is_export() && !client::is_passing(selected.text));
+      if (selected.is_error() && database > 0 && is_absent) {
+        return database;
+      }
+      if (selected.is_error()) {
+        return base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("database {}: {}", database, selected.text));
+      }
+      OSTRAKA_TRY(copy_database(database));
+    }
+    return databases;
+  }
+
+  // Those of Redis before 7 have none.
+  base::Status copy_libraries() {
+    OSTRAKA_ASSIGN(const client::Reply dump, client_.call({"FUNCTION", "DUMP"}));
+    if (dump.is_error() && client::is_unknown_command(dump.text)) {
+      return {};
+    }
+    if (dump.is_error() || dump.text.size() < kFooterBytes) {
+      return base::fail(base::ErrorCode::invalid_argument, "FUNCTION DUMP: " + dump.text);
+    }
+    base::Reader in(base::ByteView(dump.text).substr(0, dump.text.size() - kFooterBytes));
+    while (in.remaining() > 0) {
+      in.u8();
+      const auto code = rdb::read_string(in, std::numeric_limits<std::size_t>::max());
+      if (!code) {
+        return base::fail(base::ErrorCode::malformed, "the answer to FUNCTION DUMP");
+      }
+      OSTRAKA_TRY(writer_.add_library(*code));
+      ++copied_.libraries;
+    }
+    return {};
+  }
+
+  base::Status copy_database(std::uint64_t database) {
+    listed_.clear();
+    written_ = 0;
+    OSTRAKA_TRY(walk([&](const Keys& keys) { return copy_page(database, keys); }));
+    if (!is_export()) {
+      return {};  // the DBSIZE of Redis includes keys that have expired
+    }
+    OSTRAKA_ASSIGN(const std::uint64_t size, count_keys());
+    return size == written_ ? base::Status() : recount(database);
+  }
+
+  // Passes on the keys that are not written yet, page by page. Returns the number of all keys.
+  base::Result<std::uint64_t> walk(const std::function<base::Status(const Keys&)>& on_page) {
+    ++walk_;
+    std::uint64_t count = 0;
+    std::string cursor = "0";
+    do {
+      OSTRAKA_ASSIGN(const client::Reply page,
+                     client::ask(client_, {"SCAN", cursor, "COUNT", "500"}));
+      if (page.items.size() != 2) {
+        return base::fail(base::ErrorCode::malformed, "the answer to SCAN");
+      }
+      cursor = page.items[0].text;
+      Keys keys;
+      for (const client::Reply& item : page.items[1].items) {
+        auto& [key, state] = *listed_.try_emplace(item.text).first;
+        const bool is_repeated = std::exchange(state.walk, walk_) == walk_;
+        count += is_repeated ? 0 : 1;
+        if (!is_repeated && !state.is_written) {
+          keys.push_back(key);
+        }
+      }
+      OSTRAKA_TRY(on_page(keys));
+      on_copied_(copied_);
+    } while (cursor != "0");
+    return count;
+  }
+
+  base::Result<std::uint64_t> count_keys() {
+    client_.set_limit(kCountAnswerMax);
+    OSTRAKA_ASSIGN(const client::Reply size, client::ask(client_, {"DBSIZE"}));
+    client_.set_limit(kCopyAnswerMax);
+    return static_cast<std::uint64_t>(size.integer);
+  }
+
+  // Either clients have written meanwhile or the walk was short. A snapshot tells which: SCAN and
+  // DBSIZE must agree there. It lasts a minute at most, so it only lists keys, and those that the
+  // file lacks are read afterwards. If the server has no snapshot for this user, or it expires, the
+  // list must reach the smaller of the counts before and after it.
+  base::Status recount(std::uint64_t database) {
+    OSTRAKA_ASSIGN(const client::Reply begun,
+                   client_.call({"OSTRAKA.BEGIN", "SNAPSHOT", "READONLY"}));
+    base::Result<Recount> found = base::fail(base::ErrorCode::unsupported);
+    if (begun.is_ok()) {
+      found = list_again();
+    }
+    // A refused OSTRAKA.BEGIN leaves a failed transaction open, too.
+    OSTRAKA_TRY(client_.call({"OSTRAKA.ROLLBACK"}));
+    const int attempts = found.has_value() ? 0 : kRecountsMax;
+    for (int i = 0; i < attempts && (!found.has_value() || found->listed < found->counted); ++i) {
+      OSTRAKA_ASSIGN(found, list_again());
+    }
+    if (found->listed < found->counted) {
+      return base::fail(base::ErrorCode::corruption,
+                        fmt::format("database {} has {} keys by DBSIZE, but SCAN returned only {}: "
+                                    "check the log of the node, and export through another one",
+                                    database, found->counted, found->listed));
+    }
+    for (const Keys& keys : found->unwritten) {
+      OSTRAKA_TRY(copy_page(database, keys));
+    }
+    return {};
+  }
+
+  base::Result<Recount> list_again() {
+    Recount found;
+    OSTRAKA_ASSIGN(const std::uint64_t before, count_keys());
+    OSTRAKA_ASSIGN(found.listed, walk([&found](const Keys& keys) {
+                     found.unwritten.push_back(keys);
+                     return base::Status();
+                   }));
+    OSTRAKA_ASSIGN(const std::uint64_t after, count_keys());
+    found.counted = std::min(before, after);
+    return found;
+  }
+
+  base::Status copy_page(std::uint64_t database, const Keys& keys) {
+    std::string requests;
+    for (const std::string_view key : keys) {
+      client::append_request(
+          requests, std::array<std::string_view, 2>{tells_deadlines_ ? kDeadline : "PTTL", key});
+      client::append_request(requests, std::array<std::string_view, 2>{"DUMP", key});
+    }
+    OSTRAKA_TRY(client_.send(requests));
+    std::vector<std::pair<std::string_view, std::optional<std::int64_t>>> large;
+    for (const std::string_view key : keys) {
+      OSTRAKA_ASSIGN(const client::Reply left, client_.receive());
+      OSTRAKA_ASSIGN(const client::Reply dump, client_.receive());
+      const std::optional<std::int64_t> expires_ms = deadline(left);
+      if (left.is_error()) {  // the key would lose its TTL
+        return base::fail(
+            base::ErrorCode::invalid_argument,
+            fmt::format("the TTL of key '{}': {}", console::printable(key), left.text));
+      }
+      if (dump.is_error() && dump.text.starts_with(client::kTooLarge)) {
+        large.emplace_back(key, expires_ms);
+      } else if (dump.is_error()) {
+        return base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("key '{}': {}", key, dump.text));
+      } else if (dump.text.size() > kFooterBytes) {  // else it has gone since
+        OSTRAKA_TRY(write_payload(database, key, expires_ms, dump.text));
+      }
+    }
+    for (const auto& [key, expires_ms] : large) {
+      OSTRAKA_ASSIGN(const std::string value, read_large_value(client_, key));
+      if (!value.empty()) {
+        OSTRAKA_TRY(write(database, key, expires_ms, value));
+      }
+    }
+    return {};
+  }
+
+  // Redis before 7 tells only how much time is left.
+  [[nodiscard]] std::optional<std::int64_t> deadline(const client::Reply& told) const {
+    if (told.kind != client::Reply::Kind::integer || told.integer < 0) {
+      return std::nullopt;
+    }
+    return tells_deadlines_ ? told.integer : client::now_ms() + told.integer;
+  }
+
+  // The file is in the dialect of Redis, whatever that of the server.
+  base::Status write_payload(std::uint64_t database, std::string_view key,
+                             std::optional<std::int64_t> expires_ms, base::ByteView payload) {
+    const base::ByteView value = payload.substr(0, payload.size() - kFooterBytes);
+    const auto form = static_cast<std::uint8_t>(value.front());
+    const rdb::Dialect dialect = rdb::dialect_of(payload);
+    if (dialect == rdb::Dialect::redis ||
+        (rdb::type_of(form, dialect) && !rdb::has_deadlines(form, dialect))) {
+      return write(database, key, expires_ms, value);
+    }
+    const auto hash = rdb::rewrite_timed_hash(form, value.substr(1), dialect,
+                                              std::numeric_limits<std::size_t>::max());
+    if (!hash) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("key '{}' has {}", key, rdb::explain_form(form, dialect)));
+    }
+    return write(database, key, expires_ms, *hash);
+  }
+
+  base::Status write(std::uint64_t database, std::string_view key,
+                     std::optional<std::int64_t> expires_ms, base::ByteView value) {
+    const auto form = static_cast<std::uint8_t>(value.front());
+    std::optional<std::string> recoded;
+    if (is_export() && rdb::type_of(form) == codec::DataType::stream) {
+      recoded = rdb::recode_stream(value.substr(1),
+                                   options_.back_length.value_or(rdb::BackLength::padded));
+    }
+    if (recoded.has_value() && !options_.back_length.has_value()) {
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format(
+              "the stream '{}' has a field of a length that Redis 8.8 and Valkey 9.1 encode "
+              "differently from older servers, and each aborts on the other encoding: "
+              "choose the reader with --target old or --target new",
+              console::printable(key)));
+    }
+    ++copied_.keys;
+    ++written_;
+    listed_.find(key)->second.is_written = true;
+    copied_.timed_hashes += rdb::has_deadlines(form) ? 1 : 0;
+    return writer_.add_key(
+        {.database = database,
+         .key = std::string(key),
+         .expires_ms = expires_ms,
+         .form = form,
+         .value = recoded.has_value() ? base::ByteView(*recoded) : value.substr(1)});
+  }
+
+  client::RedisClient& client_;
+  rdb::FileWriter& writer_;
+  const CopyOptions& options_;
+  const OnCopied& on_copied_;
+  // Of the current database. SCAN may return a key twice, and a file must not contain it twice.
+  std::map<std::string, Listed, std::less<>> listed_;
+  std::uint64_t written_ = 0;
+  int walk_ = 0;
+  CopiedKeys copied_;
+  bool tells_deadlines_ = false;
+};
+
+}  // namespace
+
+base::Result<CopiedKeys> copy_keys(client::RedisClient& client, rdb::FileWriter& writer,
+                                   const CopyOptions& options, const OnCopied& on_copied) {
+  return Copier(client, writer, options, on_copied).run();
+}
+
+}  // namespace ostraka::migrate

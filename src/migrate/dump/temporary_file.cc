@@ -1,0 +1,23 @@
+#include "migrate/dump/temporary_file.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+
+namespace ostraka::migrate {
+
+base::Result<int> make_nameless_file(const std::string& folder) {
+  std::string name = folder + "/ostraka-XXXXXX";
+  const int fd = ::mkostemp(name.data(), O_CLOEXEC);
+  if (fd < 0) {
+    return base::fail(base::ErrorCode::io_error,
+                      folder + ": no file can be made there: " + std::strerror(errno));
+  }
+  ::unlink(name.c_str());
+  return fd;
+}
+
+}  // namespace ostraka::migrate

@@ -1,0 +1,419 @@
+#include "migrate/load/key_loader.h"
+
+#include "codec/score.h"
+#include "rdb/encoding.h"
+#include "rdb/timed_hash.h"
+#include "rdb/value.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <limits>
+#include <span>
+#include <thread>
+#include <utility>
+
+namespace ostraka::migrate {
+namespace {
+
+constexpr std::size_t kWholeMax = std::size_t{1} << 20;
+// On their way together.
+constexpr std::size_t kRequestsMax = 500;
+constexpr std::size_t kBytesMax = std::size_t{1} << 20;
+// Of a large collection in one command.
+constexpr std::size_t kPieceItems = 1000;
+constexpr std::size_t kPieceBytes = std::size_t{256} << 10;
+const base::Duration kAnswerMax = base::Duration::seconds(10);
+constexpr std::chrono::seconds kPatience{60};
+constexpr std::chrono::milliseconds kPause{100};
+// Longer than a request to a leaderless keyspace lasts. One whose answer was lost may still be at
+// work, and would replace the siblings that are sent again.
+constexpr std::chrono::seconds kUntilLeaderlessEnds{6};
+
+// Items of a list, unless they are there already; 0: some in front of them are missing.
+constexpr std::string_view kPushOnce =
+    "local n=redis.call('LLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
+    "if n==b then redis.call('RPUSH',KEYS[1],unpack(ARGV,2)) end return 1";
+// The same of the bytes of a string; a script has 64 MB.
+constexpr std::size_t kAppendedBytes = std::size_t{16} << 20;
+constexpr std::string_view kAppendOnce =
+    "local n=redis.call('STRLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
+    "if n==b then redis.call('APPEND',KEYS[1],ARGV[2]) end return 1";
+// And of the entries of a stream, each behind the number of its words. Sent one by one, an entry
+// that was refused could not follow the next one any more.
+constexpr std::string_view kAddOnce =
+    "local n=redis.call('XLEN',KEYS[1]) local b=tonumber(ARGV[1]) if n<b then return 0 end "
+    "local i=2 while n==b and i<=#ARGV do local m=tonumber(ARGV[i]) "
+    "redis.call('XADD',KEYS[1],unpack(ARGV,i+1,i+m)) i=i+m+1 end return 1";
+
+}  // namespace
+
+// A large collection in commands of its type.
+class KeyLoader::Pieces final : public rdb::Visitor {
+ public:
+  Pieces(KeyLoader& loader, const rdb::Piece& piece, codec::DataType type)
+      : loader_(loader), piece_(piece), type_(type) {}
+
+  void on_item(std::string item) override {
+    if (type_ == codec::DataType::string) {
+      // APPEND makes strings that are longer than an argument may be.
+      const std::string_view value = item;
+      push_words({"SET", piece_.key, value.substr(0, client::kWordBytesMax)});
+      for (std::size_t at = client::kWordBytesMax; at < value.size(); at += kAppendedBytes) {
+        push_words({"EVAL", kAppendOnce, "1", piece_.key, std::to_string(at),
+                    value.substr(at, kAppendedBytes)});
+      }
+      return;
+    }
+    if (type_ == codec::DataType::sorted_set && words_.size() % 2 != 0) {  // in front of its member
+      words_.insert(words_.end() - 1, fmt::format("{}", codec::decode_score(item)));
+    } else {
+      bytes_ += item.size();
+      words_.push_back(std::move(item));
+    }
+    const bool is_whole =
+        type_ == codec::DataType::list || type_ == codec::DataType::set || words_.size() % 2 == 0;
+    if (is_whole && (words_.size() >= kPieceItems || bytes_ >= kPieceBytes)) {
+      flush();
+    }
+  }
+
+  // A command has one deadline for its fields.
+  void on_deadline(std::int64_t ms) override {
+    const std::int64_t written = ms == 0 ? 0 : loader_.field_deadline(piece_, ms);
+    if (written != deadline_ms_) {
+      flush();
+      deadline_ms_ = written;
+    }
+  }
+
+  void on_entry(rdb::StreamEntry entry) override {
+    const std::string id = codec::text_of(entry.id);
+    std::vector<std::string_view> words = {"XADD", piece_.key, id};
+    words.insert(words.end(), entry.fields.begin(), entry.fields.end());
+    std::size_t bytes = 0;
+    for (const std::string_view word : words) {
+      bytes += word.size();
+    }
+    if (words.size() > kPieceItems || bytes > kPieceBytes) {  // too much for a script
+      finish();
+      push_words(words, "ERR The ID specified in XADD is equal or smaller");
+      items_ += std::ranges::max(words, {}, &std::string_view::size).size() > client::kWordBytesMax
+                    ? 0U
+                    : 1U;
+      finish();
+      return;
+    }
+    words_.push_back(std::to_string(words.size() - 2));
+    words_.insert(words_.end(), words.begin() + 2, words.end());
+    ++entries_;
+    bytes_ += bytes;
+    if (words_.size() >= kPieceItems || bytes_ >= kPieceBytes) {
+      flush();
+    }
+  }
+
+  void on_stream(rdb::StreamState state) override {
+    finish();
+    push({"XSETID", piece_.key, codec::text_of(state.last), "ENTRIESADDED",
+          std::to_string(state.added), "MAXDELETEDID", codec::text_of(state.removed)});
+    for (const rdb::StreamGroup& group : state.groups) {
+      push({"XGROUP", "CREATE", piece_.key, group.name, codec::text_of(group.last), "ENTRIESREAD",
+            std::to_string(group.read)},
+           "BUSYGROUP");
+      for (const rdb::Consumer& consumer : group.consumers) {
+        push({"XGROUP", "CREATECONSUMER", piece_.key, group.name, consumer.name});
+      }
+      for (const rdb::PendingEntry& entry : group.pending) {
+        push({"XCLAIM", piece_.key, group.name, group.consumers[entry.consumer].name, "0",
+              codec::text_of(entry.id), "TIME", std::to_string(entry.delivered_ms), "RETRYCOUNT",
+              std::to_string(entry.times), "FORCE", "JUSTID"});
+      }
+    }
+  }
+
+  void flush() {
+    if (words_.empty()) {
+      return;
+    }
+    const std::string before = std::to_string(items_);
+    const bool is_stream = type_ == codec::DataType::stream;
+    items_ += is_stream ? std::exchange(entries_, 0) : words_.size();
+    std::vector<std::string_view> words = {"EVAL", is_stream ? kAddOnce : kPushOnce, "1",
+                                           piece_.key, before};
+    const std::string deadline = std::to_string(deadline_ms_);
+    const std::string fields = std::to_string(words_.size() / 2);
+    if (deadline_ms_ != 0) {
+      words = {"HSETEX", piece_.key, "PXAT", deadline, "FIELDS", fields};
+    } else if (type_ != codec::DataType::list && !is_stream) {
+      words = {type_ == codec::DataType::set    ? "SADD"
+               : type_ == codec::DataType::hash ? "HSET"
+                                                : "ZADD",
+               piece_.key};
+    }
+    words.insert(words.end(), words_.begin(), words_.end());
+    push_words(words);
+    words_.clear();
+    bytes_ = 0;
+  }
+
+  [[nodiscard]] const base::Status& status() const { return status_; }
+
+ private:
+  // What follows cannot overtake anything.
+  void finish() {
+    flush();
+    if (status_.has_value()) {
+      status_ = loader_.finish();
+    }
+  }
+  void push_words(const std::vector<std::string_view>& words, std::string_view done_already = {}) {
+    if (std::ranges::any_of(words, [](auto word) { return word.size() > client::kWordBytesMax; })) {
+      loader_.on_refused_(piece_.key, std::string(client::kWordTooLong));
+      return;
+    }
+    if (status_.has_value()) {
+      Request request{.database = piece_.database,
+                      .key = piece_.key,
+                      .bytes = {},
+                      .done_already = done_already};
+      client::append_request(request.bytes, words);
+      status_ = loader_.push(std::move(request));
+    }
+  }
+  void push(std::initializer_list<std::string> words, std::string_view done_already = {}) {
+    push_words(std::vector<std::string_view>(words.begin(), words.end()), done_already);
+  }
+
+  KeyLoader& loader_;
+  const rdb::Piece& piece_;
+  codec::DataType type_;
+  std::vector<std::string> words_;
+  std::size_t bytes_ = 0;
+  std::uint64_t items_ = 0;       // in front of these
+  std::uint64_t entries_ = 0;     // among these, of a stream
+  std::int64_t deadline_ms_ = 0;  // of these, if they are fields
+  base::Status status_;
+};
+
+KeyLoader::KeyLoader(client::RedisServer server, HeldDeadlines* held, OnRefused on_refused,
+                     OnWaiting on_waiting)
+    : server_(std::move(server)),
+      held_(held),
+      on_refused_(std::move(on_refused)),
+      on_waiting_(std::move(on_waiting)) {}
+
+bool KeyLoader::holds(const rdb::Piece& piece) const {
+  return held_ != nullptr && held_->databases.takes_commands(piece.database);
+}
+
+std::int64_t KeyLoader::field_deadline(const rdb::Piece& piece, std::int64_t ms) {
+  return holds(piece) ? held_->hold_field(ms) : ms;
+}
+
+std::optional<std::string> KeyLoader::payload_of(const rdb::Piece& piece) {
+  if (piece.value.size() > kWholeMax) {
+    return std::nullopt;
+  }
+  std::optional<std::string> payload =
+      rdb::has_deadlines(piece.form, piece.dialect)
+          ? rdb::rewrite_timed_hash(piece.form, piece.value, piece.dialect, kWholeMax,
+                                    [&](std::int64_t ms) { return field_deadline(piece, ms); })
+          : static_cast<char>(piece.form) + std::string(piece.value);
+  if (payload) {
+    rdb::append_footer(*payload);
+  }
+  return payload;
+}
+
+base::Status KeyLoader::add(const rdb::Piece& piece) {
+  if (piece.kind == rdb::Piece::Kind::library) {
+    return push(piece, {"FUNCTION", "LOAD", "REPLACE", piece.code});
+  }
+  const std::string expires = std::to_string(piece.expires_ms.has_value() && holds(piece)
+                                                 ? held_->hold_key(*piece.expires_ms)
+                                                 : piece.expires_ms.value_or(0));
+  if (const std::optional<std::string> payload = payload_of(piece)) {
+    return push(piece, {"RESTORE", piece.key, expires, *payload, "REPLACE", "ABSTTL"});
+  }
+  OSTRAKA_TRY(push(piece, {"DEL", piece.key}));
+  Pieces pieces(*this, piece,
+                rdb::type_of(piece.form, piece.dialect).value_or(codec::DataType::string));
+  base::Reader in(piece.value);
+  if (!rdb::read_value(piece.form, in, std::numeric_limits<std::size_t>::max(), pieces,
+                       piece.dialect)) {
+    return base::fail(base::ErrorCode::malformed, "key '" + piece.key + "' is damaged");
+  }
+  pieces.flush();
+  OSTRAKA_TRY(pieces.status());
+  return piece.expires_ms.has_value() ? push(piece, {"PEXPIREAT", piece.key, expires})
+                                      : base::Status();
+}
+
+// SET replaces what an earlier attempt has left, if it has read every copy.
+base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
+                            const codec::GatheredKey& gathered) {
+  Request request{.database = database,
+                  .key = std::string(key),
+                  .bytes = {},
+                  .commands = gathered.values.size(),
+                  .wants_all_copies = true};
+  const std::string deadline = std::to_string(gathered.deadline_ms);
+  for (const std::string& value : gathered.values) {
+    std::vector<std::string_view> words{"SET", key, value};
+    if (!request.bytes.empty()) {
+      words = {"OSTRAKA.PUT", key, value, ""};
+    }
+    if (gathered.deadline_ms != 0) {
+      words.insert(words.end(), {"PXAT", deadline});
+    }
+    client::append_request(request.bytes, words);
+  }
+  return push(std::move(request));
+}
+
+base::Status KeyLoader::push(const rdb::Piece& piece,
+                             std::initializer_list<std::string_view> words) {
+  Request request{.database = piece.database,
+                  .key = piece.kind == rdb::Piece::Kind::key ? piece.key : "a library of functions",
+                  .bytes = {}};
+  client::append_request(request.bytes,
+                         std::span<const std::string_view>(words.begin(), words.size()));
+  return push(std::move(request));
+}
+
+base::Status KeyLoader::push(Request request) {
+  bytes_ += request.bytes.size();
+  waiting_.push_back(std::move(request));
+  return waiting_.size() >= kRequestsMax || bytes_ >= kBytesMax ? flush() : base::Status();
+}
+
+base::Status KeyLoader::finish() { return flush(); }
+
+base::Status KeyLoader::flush() {
+  using Clock = std::chrono::steady_clock;
+  Clock::time_point limit = Clock::now() + kPatience;
+  for (std::size_t settled = 0; settled < waiting_.size();) {
+    OSTRAKA_ASSIGN(const std::size_t more, send(settled));
+    settled += more;
+    if (std::exchange(may_be_at_work_, false)) {
+      on_waiting_(last_problem_);
+      std::this_thread::sleep_for(kUntilLeaderlessEnds);
+    }
+    if (more > 0) {
+      limit = Clock::now() + kPatience;
+      continue;
+    }
+    if (Clock::now() >= limit) {
+      return base::fail(base::ErrorCode::deadline_exceeded,
+                        "nothing was taken for a minute: " + last_problem_);
+    }
+    on_waiting_(last_problem_);
+    std::this_thread::sleep_for(kPause);
+  }
+  waiting_.clear();
+  bytes_ = 0;
+  return {};
+}
+
+base::Result<std::size_t> KeyLoader::send(std::size_t first) {
+  if (!client_.has_value()) {
+    auto connected = server_.connect(kAnswerMax);
+    if (!connected.has_value() && connected.error().code == base::ErrorCode::unauthenticated) {
+      return std::unexpected(connected.error());
+    }
+    if (!connected.has_value()) {
+      return lose(connected.error());
+    }
+    client_ = std::move(*connected);
+    database_ = 0;
+  }
+  OSTRAKA_ASSIGN(const bool is_selected, select(waiting_[first]));
+  if (!is_selected) {
+    return 0;
+  }
+  const std::span<const Request> left = std::span(waiting_).subspan(first);
+  const auto other = std::ranges::find_if(
+      left, [this](const Request& request) { return request.database != database_; });
+  const std::span<const Request> sent(left.begin(), other);
+  std::string bytes;
+  for (const Request& request : sent) {
+    bytes += request.bytes;
+  }
+  if (const base::Status status = client_->send(bytes); !status.has_value()) {
+    may_be_at_work_ = sent.front().wants_all_copies;
+    return lose(status.error());
+  }
+  std::size_t settled = 0;
+  bool goes_on = true;
+  for (const Request& request : sent) {
+    for (std::size_t i = 0; i < request.commands; ++i) {
+      const auto reply = client_->receive();
+      if (request.wants_all_copies &&
+          (!reply.has_value() || (reply->is_error() && reply->text.starts_with("UNKNOWN")))) {
+        may_be_at_work_ = true;
+      }
+      if (!reply.has_value()) {
+        lose(reply.error());
+        return settled;
+      }
+      // Behind one that has to come again the others do, too: pieces of one value have an order.
+      goes_on = goes_on && judge(request, *reply) != Outcome::again;
+    }
+    settled += goes_on ? 1 : 0;
+  }
+  return settled;
+}
+
+// By itself: what follows would be written into another database.
+base::Result<bool> KeyLoader::select(const Request& next) {
+  if (next.database == database_) {
+    return true;
+  }
+  OSTRAKA_ASSIGN(bool is_set, set_up(next.database, {"SELECT", std::to_string(next.database)}));
+  if (is_set && next.wants_all_copies) {
+    OSTRAKA_ASSIGN(is_set, set_up(next.database, {"OSTRAKA.CONSISTENCY", "all"}));
+  }
+  database_ = is_set ? next.database : database_;
+  return is_set;
+}
+
+base::Result<bool> KeyLoader::set_up(std::uint64_t database,
+                                     std::initializer_list<std::string_view> words) {
+  const auto reply = client_->call(words);
+  if (!reply.has_value() || (reply->is_error() && client::is_passing(reply->text))) {
+    lose(reply.has_value() ? base::Error{base::ErrorCode::busy, reply->text} : reply.error());
+    return false;
+  }
+  if (reply->is_error()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("database {}: {}", database, reply->text));
+  }
+  return true;
+}
+
+std::size_t KeyLoader::lose(const base::Error& error) {
+  last_problem_ = error.context.empty() ? error.to_string() : error.context;
+  client_.reset();
+  return 0;
+}
+
+KeyLoader::Outcome KeyLoader::judge(const Request& request, const client::Reply& reply) {
+  const bool has_gap = reply.kind == client::Reply::Kind::integer && reply.integer == 0 &&
+                       (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce) ||
+                        request.bytes.contains(kAddOnce));
+  if (has_gap || (reply.is_error() && client::is_passing(reply.text))) {
+    last_problem_ = has_gap ? "pieces of a value are missing" : reply.text;
+    return Outcome::again;
+  }
+  if (!reply.is_error() ||
+      (!request.done_already.empty() && reply.text.starts_with(request.done_already))) {
+    return Outcome::done;
+  }
+  on_refused_(request.key, reply.text);
+  return Outcome::refused;
+}
+
+}  // namespace ostraka::migrate

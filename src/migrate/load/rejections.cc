@@ -1,0 +1,28 @@
+#include "migrate/load/rejections.h"
+
+#include "console/printable.h"
+#include "console/report.h"
+
+#include <fmt/format.h>
+
+namespace ostraka::migrate {
+
+void Refusals::add(const std::string& what, const std::string& reason) {
+  constexpr std::uint64_t kTold = 10;
+  constexpr std::size_t kShownBytes = 100;
+  if (++count_ <= kTold) {
+    progress_.end();
+    console::complain(fmt::format("'{}{}' was not taken: {}",
+                                  console::printable(what.substr(0, kShownBytes)),
+                                  what.size() > kShownBytes ? "..." : "", reason));
+  }
+}
+
+void Refusals::warn(std::string_view caveat) {
+  if (caveats_.emplace(caveat).second) {
+    progress_.end();
+    console::complain(caveat);
+  }
+}
+
+}  // namespace ostraka::migrate

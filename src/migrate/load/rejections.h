@@ -1,0 +1,31 @@
+// What a cluster did not take of much that it was given: the first ones are told, all are counted.
+//
+// Threads: one.
+#pragma once
+
+#include "console/progress.h"
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace ostraka::migrate {
+
+class Refusals {
+ public:
+  explicit Refusals(console::Progress& progress) : progress_(progress) {}
+
+  void add(const std::string& what, const std::string& reason);
+  // Prints each different caveat once. It does not count as a refusal.
+  void warn(std::string_view caveat);
+  [[nodiscard]] std::uint64_t count() const { return count_; }
+
+ private:
+  console::Progress& progress_;
+  std::uint64_t count_ = 0;
+  std::set<std::string, std::less<>> caveats_;
+};
+
+}  // namespace ostraka::migrate

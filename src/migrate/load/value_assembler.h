@@ -1,0 +1,35 @@
+// Puts together values that come in parts. A large one lies in a file without a name meanwhile.
+//
+// Threads: one.
+#pragma once
+
+#include "migrate/dump/dump_file.h"
+#include "rdb/file.h"
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ostraka::migrate {
+
+class WholeKeys final : public rdb::KeySink {
+ public:
+  using OnKey = std::function<base::Status(const rdb::Piece&)>;
+  WholeKeys(std::string spool_folder, OnKey on_key)
+      : spool_folder_(std::move(spool_folder)), on_key_(std::move(on_key)) {}
+
+  [[nodiscard]] base::Status add_key(const rdb::Piece& key) override;
+  [[nodiscard]] base::Status add_to_value(base::ByteView bytes) override;
+  // The last key has all of its value.
+  [[nodiscard]] base::Status end_key();
+
+ private:
+  std::string spool_folder_;
+  OnKey on_key_;
+  std::optional<rdb::Piece> key_;
+  std::string value_;
+  std::optional<DumpFile> spool_;  // has the value instead
+};
+
+}  // namespace ostraka::migrate

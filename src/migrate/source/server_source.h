@@ -1,0 +1,21 @@
+// Fetches the dump of a running Redis, or of every master of a Redis Cluster.
+//
+// Threads: one.
+#pragma once
+
+#include "base/result.h"
+#include "client/redis_server.h"
+#include "migrate/follow/live_import.h"
+#include "migrate/source/source.h"
+
+#include <span>
+#include <string>
+
+namespace ostraka::migrate {
+
+// The dumps are kept in nameless files in the folder `spool`. If `following` is not null, it takes
+// over each server's replication stream, in the order of the parts. Errors name the server.
+[[nodiscard]] base::Result<SourceParts> fetch_dumps(std::span<const client::RedisServer> servers,
+                                                    const std::string& spool, Following* following);
+
+}  // namespace ostraka::migrate
