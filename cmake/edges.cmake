@@ -86,21 +86,25 @@ ostraka_edges(gateway/memory 4a base port)
 ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/memory)
 ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
-# Layer 5: composition
+# Layer 5: cluster management, administration, composition
+ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
+              protocol/engines replica router store)
+ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
+              peer placement port replica router store)
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check
               placement wal peer versioned kv replica store router gateway/memory
-              gateway/resp gateway/http leaderless txn)
+              gateway/resp gateway/http leaderless txn cluster admin)
 ostraka_edges(lab/core 5b base)
 ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
-              protocol/appointed leaderless)
+              protocol/appointed leaderless cluster)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
-              engine_rocksdb script gateway/resp node)
+              engine_rocksdb script gateway/resp cluster node)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
-ostraka_edges(client 5b base console net node tls)
+ostraka_edges(client 5b base cluster console net tls)
 ostraka_edges(migrate 5b base client codec console rdb)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
               protocol/raft protocol/multi_paxos protocol/zab protocol/appointed port codec

@@ -17,7 +17,7 @@ ostraka_module(
     redis_client.h
     redis_server.h
     socket.h
-  DEPS base console net node tls
+  DEPS base cluster console net tls
   TESTS
     endpoint_list_test.cc
   EXTERNAL fmt::fmt)

@@ -1,7 +1,7 @@
 #include "client/endpoint_list.h"
 
 #include "client/redis_server.h"
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 
 #include <fmt/format.h>
 
@@ -30,7 +30,7 @@ std::string_view without_blanks(std::string_view text) {
 std::optional<ListedEndpoint> parse_endpoint(std::string_view text, const Scheme* scheme) {
   if (scheme == nullptr) {
     const bool is_address =
-        !text.contains('/') && !text.contains('@') && node::is_valid_address(std::string(text));
+        !text.contains('/') && !text.contains('@') && cluster::is_valid_address(std::string(text));
     return is_address ? std::optional(ListedEndpoint{.address = std::string(text)}) : std::nullopt;
   }
   // All four schemes have the same syntax after the prefix.

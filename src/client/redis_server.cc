@@ -1,6 +1,6 @@
 #include "client/redis_server.h"
 
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 
 #include <algorithm>
 #include <array>
@@ -66,7 +66,7 @@ base::Result<RedisServer> parse_redis_url(const std::string& url) {
                  "' out");
   }
   server.address = rest.substr(0, slash);
-  if (!node::is_valid_address(server.address)) {
+  if (!cluster::is_valid_address(server.address)) {
     return wrong("'" + server.address + "' is no HOST:PORT (example: redis://127.0.0.1:6379)");
   }
   return server;

@@ -2,228 +2,89 @@ ostraka_module(
   NAME node
   LAYER 5a
   SOURCES
-    cluster.cc
     internal/address_change.cc
-    internal/admin.cc
-    internal/appointed_shards.cc
-    internal/appointments.cc
-    internal/admin_frame.cc
     internal/channel_frames.cc
-    internal/check_run.cc
-    internal/check_verdict.cc
-    internal/clock_report.cc
-    internal/consistency_checks.cc
-    internal/controller.cc
-    internal/copy_answers.cc
-    internal/copy_counts.cc
     internal/copy_frames.cc
-    internal/copy_keeper.cc
     internal/copy_watch.cc
     internal/cut_counts.cc
-    internal/database_requests.cc
-    internal/directory_access.cc
     internal/distribution.cc
-    internal/engine_choice.cc
     internal/forming.cc
-    internal/frozen_shards.cc
     internal/greeting.cc
-    internal/history_keeper.cc
-    internal/history_requests.cc
     internal/home_dump.cc
-    internal/http_routes.cc
     internal/joining.cc
-    internal/keyspace_definition.cc
-    internal/keyspace_requests.cc
-    internal/keyspace_view.cc
-    internal/leaderless_metrics.cc
-    internal/load_samples.cc
-    internal/local_checksums.cc
-    internal/log_progress.cc
-    internal/lost_lines.cc
-    internal/lost_shards.cc
-    internal/member_changes.cc
-    internal/merge_steps.cc
-    internal/merger.cc
-    internal/mover.cc
-    internal/mover_calls.cc
-    internal/mover_run.cc
     internal/node_context.cc
     internal/node_impl.cc
-    internal/node_report.cc
-    internal/node_reports.cc
-    internal/node_status.cc
-    internal/node_view.cc
-    internal/origin.cc
-    internal/parted_copies.cc
     internal/peer_watch.cc
-    internal/piece_versions.cc
-    internal/removal_guard.cc
-    internal/repeat_guard.cc
-    internal/replication_definition.cc
-    internal/replication_promises.cc
-    internal/reported_bounds.cc
     internal/reporting.cc
-    internal/restore_status.cc
-    internal/ring_keeper.cc
-    internal/router_calls.cc
     internal/serving.cc
-    internal/shard_orders.cc
-    internal/shard_recovery.cc
-    internal/shard_report.cc
-    internal/shard_reports.cc
-    internal/shard_requests.cc
-    internal/shard_steps.cc
-    internal/stuck_replicas.cc
     internal/slot_view.cc
     internal/start_room.cc
     internal/stopping.cc
-    internal/version_raise.cc
-    internal/wildcard_address.cc
+    internal/survivor_directory.cc
     internal/written_shards.cc
     node.cc
+    redis/log_progress_queries.cc
     survivor.cc
-    internal/adoption.cc
-    internal/directory_checkpoints.cc
-    internal/retention.cc
-    internal/survivor_directory.cc
-    internal/voter_keeper.cc
-    internal/voter_plan.cc
   HEADERS
-    cluster.h
-    consistency.h
     environment.h
     node.h
-    step_watch.h
     survivor.h
   INTERNAL_HEADERS
     internal/address_change.h
-    internal/admin.h
-    internal/adoption.h
-    internal/appointed_shards.h
-    internal/appointments.h
-    internal/admin_frame.h
     internal/channel_frames.h
-    internal/check_run.h
-    internal/check_verdict.h
-    internal/clock_report.h
-    internal/consistency_checks.h
     internal/contribution.h
-    internal/controller.h
-    internal/copy_answers.h
-    internal/copy_counts.h
     internal/copy_frames.h
-    internal/copy_keeper.h
     internal/copy_watch.h
     internal/cut_counts.h
-    internal/definition_fields.h
-    internal/directory_access.h
-    internal/directory_checkpoints.h
     internal/distribution.h
-    internal/engine_choice.h
     internal/forming.h
-    internal/frozen_shards.h
     internal/greeting.h
-    internal/history_keeper.h
-    internal/history_requests.h
     internal/home_dump.h
-    internal/http_routes.h
     internal/joining.h
-    internal/json_fields.h
-    internal/json_text.h
-    internal/keyspace_definition.h
-    internal/keyspace_requests.h
-    internal/keyspace_view.h
-    internal/leaderless_host.h
-    internal/leaderless_metrics.h
-    internal/load_samples.h
-    internal/local_checksums.h
-    internal/log_progress.h
-    internal/lost_lines.h
-    internal/lost_shards.h
-    internal/member_changes.h
-    internal/merge_steps.h
-    internal/merger.h
-    internal/mover.h
-    internal/mover_run.h
     internal/node_context.h
     internal/node_impl.h
-    internal/node_report.h
-    internal/node_reports.h
-    internal/node_status.h
-    internal/node_view.h
-    internal/origin.h
-    internal/parted_copies.h
     internal/peer_watch.h
-    internal/piece_versions.h
-    internal/removal_guard.h
-    internal/repeat_guard.h
-    internal/replica_shard.h
-    internal/replication_definition.h
-    internal/replication_promises.h
-    internal/reported_bounds.h
     internal/reporting.h
-    internal/restore_status.h
-    internal/retention.h
-    internal/ring_keeper.h
-    internal/router_calls.h
     internal/serving.h
-    internal/shard_orders.h
-    internal/shard_recovery.h
-    internal/shard_report.h
-    internal/shard_reports.h
-    internal/shard_steps.h
     internal/slot_view.h
     internal/start_room.h
     internal/stopping.h
-    internal/stuck_replicas.h
     internal/survivor_directory.h
     internal/turn_end.h
-    internal/version_raise.h
-    internal/voter_keeper.h
-    internal/voter_plan.h
-    internal/wildcard_address.h
     internal/written_shards.h
-  DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
-       gateway/memory gateway/resp gateway/http leaderless txn
-  EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
+    redis/log_progress_queries.h
   TESTS
     addresses_test.cc
     appointed_recovery_test.cc
     appointed_test.cc
     bundles_test.cc
     channels_test.cc
-    check_verdict_test.cc
     client_sessions_test.cc
-    clock_report_test.cc
-    locking_transactions_test.cc
-    one_round_test.cc
     cluster_address_test.cc
-    cluster_test.cc
     commit_wait_test.cc
     consistency_test.cc
     cutting_faults_test.cc
     cutting_test.cc
     directory_access_test.cc
+    directory_checkpoints_test.cc
+    engine_rollback_test.cc
     engine_test.cc
     follower_reads_test.cc
     gap_test.cc
     health_report_test.cc
     history_test.cc
     keyspace_changes_test.cc
-    keyspace_definition_test.cc
     keyspaces_test.cc
     keyspaces_world_test.h
-    leaderless_guarantees_test.cc
     leaderless_backup_test.cc
     leaderless_faults_test.cc
-    leaderless_test.cc
-    leaderless_members_test.cc
     leaderless_gossip_test.cc
+    leaderless_guarantees_test.cc
+    leaderless_members_test.cc
+    leaderless_test.cc
     leaderless_world_test.h
     limits_test.cc
-    load_samples_test.cc
-    lost_shards_test.cc
-    node_status_test.cc
+    locking_transactions_test.cc
     membership_test.cc
     merge_clients_test.cc
     merge_recovery_test.cc
@@ -231,25 +92,23 @@ ostraka_module(
     moments_test.cc
     node_test.cc
     node_world_test.h
+    one_round_test.cc
     open_transactions_test.cc
-    sealing_transactions_test.cc
     peer_watch_test.cc
     pipeline_order_test.cc
     placing_test.cc
     read_spread_test.cc
     redis_client_test.h
     redis_world_test.h
-    removal_guard_test.cc
     removed_node_test.cc
-    replication_definition_test.cc
     reply_guarantees_test.cc
+    retention_test.cc
+    sealing_transactions_test.cc
     shard_faults_test.cc
     shard_faults_test.h
     shard_metrics_test.cc
     shard_orders_test.cc
-    reported_bounds_test.cc
     shard_recovery_test.cc
-    shard_report_test.cc
     snapshots_test.cc
     spread_scripts_test.cc
     staging_world_test.h
@@ -259,9 +118,9 @@ ostraka_module(
     status_client_test.h
     survivor_test.cc
     version_raise_test.cc
-    engine_rollback_test.cc
-    directory_checkpoints_test.cc
-    retention_test.cc
     voters_test.cc
+  DEPS base model port protocol/core protocol/engines codec placement wal peer kv replica store router
+       gateway/memory gateway/resp gateway/http leaderless txn cluster admin
+  EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TEST_DEPS sim_ports engine_memory script
   FUZZ node_input_fuzz.cc)

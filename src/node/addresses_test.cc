@@ -53,7 +53,7 @@ TEST_F(NodeTest, AClusterThatMovedAsAWholeIsStartedWithTheNewList) {
   }
   for (std::size_t i = 0; i < 3; ++i) {
     Options there = member();
-    for (InitialMember& each : there.cluster) {
+    for (cluster::InitialMember& each : there.cluster) {
       each.address = each.name + ":17";
     }
     start(i, std::move(there));

@@ -146,7 +146,7 @@ class ConsistencyTest : public KeyspacesTest {
            machines_[2]->log.count(text);
   }
 
-  ConsistencyOptions checks_{.interval = {}};
+  cluster::ConsistencyOptions checks_{.interval = {}};
   model::ClusterVersion version_ = model::kClusterVersionNewest;
 };
 

@@ -1,5 +1,5 @@
 // The directory as each node follows it: right after every change, and without reading it over.
-#include "node/internal/directory_access.h"
+#include "cluster/directory/directory_access.h"
 
 #include "node/keyspaces_world_test.h"
 
@@ -14,15 +14,15 @@ namespace {
 class DirectoryAccessTest : public KeyspacesTest {
  protected:
   // As the replica of machine `index` has it, once that has the newest version.
-  void expect_followed(LocalDirectory& local, std::size_t index) {
+  void expect_followed(cluster::LocalDirectory& local, std::size_t index) {
     ASSERT_TRUE(run_until([&] {
-      return local_directory_version(*replica(index)) ==
-             local_directory_version(*replica(*leader()));
+      return cluster::local_directory_version(*replica(index)) ==
+             cluster::local_directory_version(*replica(*leader()));
     }));
-    const std::shared_ptr<const ReadDirectory> followed = local.read();
+    const std::shared_ptr<const cluster::ReadDirectory> followed = local.read();
     ASSERT_NE(followed, nullptr);
-    EXPECT_EQ(followed->directory, local_directory(*replica(index))->directory);
-    EXPECT_EQ(followed->version, local_directory_version(*replica(index)));
+    EXPECT_EQ(followed->directory, cluster::local_directory(*replica(index))->directory);
+    EXPECT_EQ(followed->version, cluster::local_directory_version(*replica(index)));
   }
 };
 
@@ -30,7 +30,7 @@ TEST_F(DirectoryAccessTest, ANodeReadsOnlyWhatHasChanged) {
   start_cluster();
   create(R"("name":"orders","database":17,"partition":"range","split_at":["g","n","t"])");
   const std::size_t index = (*leader() + 1) % 3;
-  LocalDirectory local(*machines_[index]->node->store());
+  cluster::LocalDirectory local(*machines_[index]->node->store());
   expect_followed(local, index);
   const auto change = [&](const std::string& path, const std::string& body) {
     EXPECT_NE(post(0, path, body).find(" 200 "), std::string::npos) << path;
@@ -40,7 +40,7 @@ TEST_F(DirectoryAccessTest, ANodeReadsOnlyWhatHasChanged) {
   change("shard/split", R"({"shard":3,"at":"k"})");
   ASSERT_TRUE(run_until([&] { return pieces(index).size() == 5; }));
   expect_followed(local, index);
-  const std::shared_ptr<const ReadDirectory> kept = local.read();  // stays as it is
+  const std::shared_ptr<const cluster::ReadDirectory> kept = local.read();  // stays as it is
   const model::Directory before = kept->directory;
   change("keyspace/create", R"({"name":"sessions","database":18,"partition":"slots"})");
   change("keyspace/drop", R"({"name":"orders"})");

@@ -1,6 +1,6 @@
 // The replication engine of a cluster: chosen once, kept, and refused when it is another.
-#include "node/internal/admin_frame.h"
-#include "node/internal/engine_choice.h"
+#include "cluster/membership/engine_choice.h"
+#include "cluster/rpc/admin_frame.h"
 #include "node/node.h"
 #include "node/node_world_test.h"
 #include "sim_ports/sim_scheduler.h"
@@ -118,26 +118,27 @@ TEST_F(EngineTest, ANodeThatJoinsTakesTheClustersAndMayNameIt) {
 }
 
 TEST(EngineChoice, OneOfALaterVersionIsNamedByItsNumber) {
-  const auto later = engine_of_directory(200, "");
+  const auto later = cluster::engine_of_directory(200, "");
   ASSERT_FALSE(later.has_value());
   EXPECT_EQ(later.error().code, base::ErrorCode::format_unknown);
   EXPECT_NE(later.error().context.find("number 200"), std::string::npos);
-  EXPECT_EQ(engine_asked_for("zebra").error().code, base::ErrorCode::invalid_argument);
-  EXPECT_EQ((*engine_asked_for(""))->name, protocol::kDefaultEngine);
+  EXPECT_EQ(cluster::engine_asked_for("zebra").error().code, base::ErrorCode::invalid_argument);
+  EXPECT_EQ((*cluster::engine_asked_for(""))->name, protocol::kDefaultEngine);
 }
 
 // A request or reply of a version before there was a choice has no engine.
 TEST(EngineFrames, CarryTheEngineOrNothing) {
   for (const std::uint8_t engine : {std::uint8_t{0}, std::uint8_t{1}, std::uint8_t{2}}) {
-    const AdminRequest request{.op = AdminOp::join, .name = "n4", .engine = engine};
-    EXPECT_EQ(decode_admin_request(encode(request))->engine, engine);
+    const cluster::AdminRequest request{
+        .op = cluster::AdminOp::join, .name = "n4", .engine = engine};
+    EXPECT_EQ(cluster::decode_admin_request(cluster::encode(request))->engine, engine);
   }
-  const std::string plain = encode(JoinReply{});
-  EXPECT_EQ(decode_join_reply(plain)->engine, 1);
-  const std::string other = encode(JoinReply{.engine = 2});
+  const std::string plain = cluster::encode(cluster::JoinReply{});
+  EXPECT_EQ(cluster::decode_join_reply(plain)->engine, 1);
+  const std::string other = cluster::encode(cluster::JoinReply{.engine = 2});
   EXPECT_EQ(other.size(), plain.size() + 1);
-  EXPECT_EQ(decode_join_reply(other)->engine, 2);
-  EXPECT_FALSE(decode_join_reply(other + "x").has_value());
+  EXPECT_EQ(cluster::decode_join_reply(other)->engine, 2);
+  EXPECT_FALSE(cluster::decode_join_reply(other + "x").has_value());
 }
 
 }  // namespace

@@ -1,5 +1,5 @@
 // Who is a member, and which changes are refused because nobody would be left to answer.
-#include "node/internal/member_changes.h"
+#include "cluster/membership/member_changes.h"
 #include "node/node_world_test.h"
 
 #include <gtest/gtest.h>
@@ -176,7 +176,7 @@ TEST(MemberChanges, AMajorityMustAnswerAfterwards) {
     for (const std::uint32_t id : silent) {
       ids.insert(model::NodeId(id));
     }
-    return objection_to(voters(now), voters(target), ids);
+    return cluster::objection_to(voters(now), voters(target), ids);
   };
   EXPECT_EQ(objection({1, 2, 3}, {1, 2}, {3}), "");
   EXPECT_NE(objection({1, 2, 3}, {1, 3}, {3}), "");
@@ -191,11 +191,11 @@ TEST(MemberChanges, WhoIsToVoteMustHaveCaughtUp) {
       .id = model::NodeId(4), .incarnation = {}, .name = "n4", .peer_address = {}};
   protocol::ProtocolStatus leading;
   leading.peers.push_back({.id = model::NodeId(4), .match = model::LogIndex(90)});
-  EXPECT_EQ(lag_of(learner, model::LogIndex(90), leading), "");
-  EXPECT_NE(lag_of(learner, model::LogIndex(100), leading).find("10 log entries behind"),
+  EXPECT_EQ(cluster::lag_of(learner, model::LogIndex(90), leading), "");
+  EXPECT_NE(cluster::lag_of(learner, model::LogIndex(100), leading).find("10 log entries behind"),
             std::string::npos);
   leading.peers.front().needs_snapshot = true;
-  EXPECT_NE(lag_of(learner, model::LogIndex(90), leading), "");
+  EXPECT_NE(cluster::lag_of(learner, model::LogIndex(90), leading), "");
 }
 
 }  // namespace

@@ -10,12 +10,12 @@
 
 #include "base/result.h"
 #include "base/time.h"
+#include "cluster/consistency/check_types.h"
+#include "cluster/membership/members.h"
 #include "gateway/resp/options.h"
 #include "leaderless/service.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
-#include "node/cluster.h"
-#include "node/consistency.h"
 #include "node/environment.h"
 #include "peer/transport.h"
 #include "router/cluster_router.h"
@@ -49,9 +49,9 @@ struct Options {
   // The same on Environment::secure_network.
   std::string redis_tls_listen;
   std::string http_tls_listen;
-  std::vector<InitialMember> cluster;  // sorted by name; empty = a cluster of one
-  std::string engine;                  // of replication, by name; empty = as stored, told, Raft
-  std::string join;                    // peer address of any member; empty = do not join
+  std::vector<cluster::InitialMember> cluster;  // sorted by name; empty = a cluster of one
+  std::string engine;  // of replication, by name; empty = as stored, told, Raft
+  std::string join;    // peer address of any member; empty = do not join
   std::string peer_secret;
   // The highest cluster version that this program knows.
   model::ClusterVersion version_known = model::kClusterVersionNewest;
@@ -80,7 +80,7 @@ struct Options {
   wal::Options wal;
   router::RouterOptions router;
   leaderless::Options leaderless;
-  ConsistencyOptions consistency;
+  cluster::ConsistencyOptions consistency;
   // For handing over and draining, and of it for commands in flight. Shorter: more commands end as
   // unknown, and the others may have to elect. Longer: a node whose disk hangs ends later.
   base::Duration stop_limit = base::Duration::seconds(5);
@@ -110,7 +110,7 @@ class NodeListener {
   virtual void on_state_hash(model::ShardId /*shard*/, model::LogIndex /*index*/,
                              std::uint64_t /*hash*/) {}
   // A consistency check that this node ran as the shard's leader has ended. `text`: its log line.
-  virtual void on_consistency_check(model::ShardId /*shard*/, CheckOutcome /*outcome*/,
+  virtual void on_consistency_check(model::ShardId /*shard*/, cluster::CheckOutcome /*outcome*/,
                                     const std::string& /*text*/) {}
 };
 

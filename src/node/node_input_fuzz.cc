@@ -1,15 +1,15 @@
 // What a node is told by other nodes and by its data directory above the log, on arbitrary bytes:
 // administrative frames, the status of others, the file `origin`.
+#include "admin/status/node_status.h"
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/inverse_test.h"
 #include "base/one_of_test.h"
-#include "node/internal/admin_frame.h"
-#include "node/internal/check_verdict.h"
-#include "node/internal/log_progress.h"
-#include "node/internal/node_report.h"
-#include "node/internal/node_status.h"
-#include "node/internal/origin.h"
+#include "cluster/consistency/check_verdict.h"
+#include "cluster/membership/origin.h"
+#include "cluster/reports/node_report.h"
+#include "cluster/rpc/admin_frame.h"
+#include "cluster/rpc/log_progress.h"
 #include "sim_ports/sim_disk.h"
 
 #include <cstddef>
@@ -25,32 +25,33 @@ using namespace ostraka;
 template <typename Decode>
 void comes_back(base::ByteView input, Decode decode) {
   static_cast<void>(base::testing::comes_back(
-      input, decode, [](const auto& frame, std::string& out) { out = node::encode(frame); }));
+      input, decode, [](const auto& frame, std::string& out) { out = cluster::encode(frame); }));
 }
 
-void request(base::ByteView input) { comes_back(input, node::decode_admin_request); }
+void request(base::ByteView input) { comes_back(input, cluster::decode_admin_request); }
 void reply(base::ByteView input) {
-  comes_back(input, node::decode_admin_reply);
-  const auto progress = node::decode_log_progress(input);
+  comes_back(input, cluster::decode_admin_reply);
+  const auto progress = cluster::decode_log_progress(input);
   OSTRAKA_ASSERT(!progress.has_value() || input.size() == 8 * (2 + progress->followers.size()),
                  "every byte belongs to a field");
 }
-void report(base::ByteView input) { comes_back(input, node::decode_node_report); }
-void join_reply(base::ByteView input) { comes_back(input, node::decode_join_reply); }
+void report(base::ByteView input) { comes_back(input, cluster::decode_node_report); }
+void join_reply(base::ByteView input) { comes_back(input, cluster::decode_join_reply); }
 
 // Names and statuses come from peers.
 void status(base::ByteView input) {
   const std::size_t half = input.size() / 2;
-  std::vector<node::NodeAnswer> answers(2);
+  std::vector<admin::NodeAnswer> answers(2);
   answers[0].member.name = std::string(input.substr(0, half));
   answers[1].json = std::string(input.substr(half));
-  OSTRAKA_ASSERT(node::cluster_status_json(answers[0].member.name, answers).starts_with("{"),
+  OSTRAKA_ASSERT(admin::cluster_status_json(answers[0].member.name, answers).starts_with("{"),
                  "an object");
 }
 
 void checksum(base::ByteView input) {
-  if (const auto decoded = node::decode_checksum(input); decoded.has_value()) {
-    OSTRAKA_ASSERT(node::decode_checksum(node::encode_checksum(*decoded)) == decoded, "comes back");
+  if (const auto decoded = cluster::decode_checksum(input); decoded.has_value()) {
+    OSTRAKA_ASSERT(cluster::decode_checksum(cluster::encode_checksum(*decoded)) == decoded,
+                   "comes back");
   }
 }
 
@@ -58,12 +59,12 @@ void read_file(std::string contents) {
   sim_ports::SimDisk disk;
   const auto files = disk.open_process();
   disk.set_contents("origin", std::move(contents));
-  const auto origin = node::read_origin(*files);
+  const auto origin = cluster::read_origin(*files);
   if (!origin.has_value()) {
     return;
   }
-  OSTRAKA_ASSERT(node::write_origin(*files, *origin).has_value(), "it can be written");
-  const auto again = node::read_origin(*files);
+  OSTRAKA_ASSERT(cluster::write_origin(*files, *origin).has_value(), "it can be written");
+  const auto again = cluster::read_origin(*files);
   OSTRAKA_ASSERT(again.has_value() && again->name == origin->name &&
                      again->joined == origin->joined && again->members == origin->members,
                  "comes back");

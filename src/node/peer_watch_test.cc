@@ -1,8 +1,8 @@
 // What the operator is told: for whom a node waits, and no line too often.
 #include "node/internal/peer_watch.h"
 
-#include "node/cluster.h"
-#include "node/internal/repeat_guard.h"
+#include "cluster/membership/members.h"
+#include "cluster/rate_limited_log.h"
 
 #include <gtest/gtest.h>
 
@@ -12,9 +12,9 @@ namespace ostraka::node {
 namespace {
 
 model::Configuration three() {
-  return initial_configuration({{.name = "n1", .address = "a:1"},
-                                {.name = "n2", .address = "b:2"},
-                                {.name = "n3", .address = "c:3"}});
+  return cluster::initial_configuration({{.name = "n1", .address = "a:1"},
+                                         {.name = "n2", .address = "b:2"},
+                                         {.name = "n3", .address = "c:3"}});
 }
 
 peer::PeerConnectionStatus peer_of(std::uint32_t id, bool connected, bool hears) {
@@ -54,7 +54,7 @@ TEST(Wait, OfTwoMajoritiesTheOneThatLacksMoreIsTold) {
 }
 
 TEST(RepeatGuard, ALineOfALoopComesOnceAndThenRarely) {
-  RepeatGuard guard;
+  cluster::RepeatGuard guard;
   std::vector<std::string> written;
   base::Instant now;
   for (int i = 0; i < 20 * 3600; ++i) {  // twenty a second for an hour
@@ -71,7 +71,7 @@ TEST(RepeatGuard, ALineOfALoopComesOnceAndThenRarely) {
 }
 
 TEST(RepeatGuard, AfterAPauseALineIsNewAgain) {
-  RepeatGuard guard;
+  cluster::RepeatGuard guard;
   EXPECT_EQ(guard.admit(base::Instant(), "x"), "x");
   EXPECT_EQ(guard.admit(base::Instant() + base::Duration::seconds(60), "x"), "x");
 }

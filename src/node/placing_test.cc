@@ -1,8 +1,8 @@
 // Where copies go and stay, on whole nodes: labels, full disks, the rate of copying, nodes that
 // leave, and a controller that is away or out of date.
-#include "node/internal/copy_keeper.h"
-#include "node/internal/shard_report.h"
-#include "node/internal/shard_steps.h"
+#include "cluster/agent/replica_manager.h"
+#include "cluster/agent/shard_steps.h"
+#include "cluster/reports/shard_report.h"
 #include "node/keyspaces_world_test.h"
 
 #include <gmock/gmock.h>
@@ -245,12 +245,12 @@ TEST_F(PlacingTest, AStepThatWasJudgedByOtherMembersIsRefused) {
   const auto outcome_by = [&](const model::Configuration& judged) {
     const model::Member& heir = now.voters[(leading + 1) % 3];
     std::optional<base::Status> outcome;
-    carry_out(store(leading),
-              {.kind = ShardStepKind::transfer,
-               .shard = kFirst,
-               .configuration = fingerprint_of(judged),
-               .nodes = {{heir.id, heir.incarnation}}},
-              [&outcome](base::Status status) { outcome = std::move(status); });
+    cluster::carry_out(store(leading),
+                       {.kind = cluster::ShardStepKind::transfer,
+                        .shard = kFirst,
+                        .configuration = cluster::fingerprint_of(judged),
+                        .nodes = {{heir.id, heir.incarnation}}},
+                       [&outcome](base::Status status) { outcome = std::move(status); });
     EXPECT_TRUE(run_until([&outcome] { return outcome.has_value(); }));
     return outcome->has_value() ? "done" : base::name_of(outcome->error().code);
   };
@@ -264,7 +264,7 @@ TEST_F(PlacingTest, AStepOfAControllerThatHasASuccessorIsRefused) {
   start_cluster();
   create_slots(R"("shards":1)");
   const std::size_t deposed = *leader();
-  const model::Term before = home_term(store(deposed));
+  const model::Term before = cluster::home_term(store(deposed));
   const std::size_t successor = (deposed + 1) % 3;
   store(deposed)
       .find(model::kHomeShard)
@@ -275,18 +275,18 @@ TEST_F(PlacingTest, AStepOfAControllerThatHasASuccessorIsRefused) {
   const model::Member heir =
       store(leading).find(kFirst)->protocol().configuration().voters[(leading + 1) % 3];
   const auto outcome_in = [&](model::Term term) {
-    const ShardStep sent{.kind = ShardStepKind::transfer,
-                         .shard = kFirst,
-                         .nodes = {{heir.id, heir.incarnation}},
-                         .controller = term};
+    const cluster::ShardStep sent{.kind = cluster::ShardStepKind::transfer,
+                                  .shard = kFirst,
+                                  .nodes = {{heir.id, heir.incarnation}},
+                                  .controller = term};
     std::optional<base::Status> outcome;
-    carry_out(store(leading), decode_shard_step(encode(sent)).value(),
-              [&outcome](base::Status status) { outcome = std::move(status); });
+    cluster::carry_out(store(leading), cluster::decode_shard_step(cluster::encode(sent)).value(),
+                       [&outcome](base::Status status) { outcome = std::move(status); });
     EXPECT_TRUE(run_until([&outcome] { return outcome.has_value(); }));
     return outcome->has_value() ? "done" : base::name_of(outcome->error().code);
   };
   EXPECT_EQ(outcome_in(before), "stale_epoch");
-  EXPECT_EQ(outcome_in(home_term(store(successor))), "done");
+  EXPECT_EQ(outcome_in(cluster::home_term(store(successor))), "done");
 }
 
 TEST_F(PlacingTest, AStepThatComesAgainIsLoggedOnce) {
@@ -320,15 +320,15 @@ TEST_F(PlacingTest, ACopyIsDeletedOnlyByADirectoryThatWasReadAfterItFellSilent) 
       with.shards.front().holders, model::NodeId(static_cast<std::uint32_t>(index + 1)),
       &model::Holder::node);
   std::erase(without.shards.front().holders, self);
-  HeardShard elsewhere;  // a group that does without this node
+  cluster::HeardShard elsewhere;  // a group that does without this node
   elsewhere.leader = model::NodeId(9);
   elsewhere.report.copies = {{.node = elsewhere.leader, .votes = true}};
-  CopyKeeper keeper({.executor = *machine.executor,
-                     .store = store(index),
-                     .report_of = [&elsewhere](model::ShardId) { return &elsewhere; },
-                     .log = machine.log,
-                     .self = self,
-                     .state = {.learns_bounds = true}});
+  cluster::CopyKeeper keeper({.executor = *machine.executor,
+                              .store = store(index),
+                              .report_of = [&elsewhere](model::ShardId) { return &elsewhere; },
+                              .log = machine.log,
+                              .self = self,
+                              .state = {.learns_bounds = true}});
   const auto applied = [&] { return store(index).find(kFirst)->applied(); };
   pass(Duration::milliseconds(100));
 

@@ -1,7 +1,6 @@
 // A node deletes a replica only on positive evidence, and adopts salvaged ones by their key range.
-#include "node/internal/retention.h"
-
-#include "node/internal/adoption.h"
+#include "cluster/agent/replica_adoption.h"
+#include "cluster/agent/replica_retention.h"
 #include "node/keyspaces_world_test.h"
 #include "node/status_client_test.h"
 
@@ -42,21 +41,21 @@ class Retention : public ::testing::Test {
  protected:
   // Node 2 leads; of nodes 2 to 4, the first `current` have caught up.
   void report(std::uint64_t shard, std::uint32_t current) {
-    HeardShard& heard = heard_[model::ShardId(shard)] = {};
+    cluster::HeardShard& heard = heard_[model::ShardId(shard)] = {};
     heard.leader = model::NodeId(2);
     for (std::uint32_t i = 0; i < 3; ++i) {
       heard.report.copies.push_back({model::NodeId(i + 2), true, i < current, true});
     }
   }
   std::string reason() {
-    return reason_to_keep(replica_, directory_, kThisNode, [this](model::ShardId shard) {
+    return cluster::reason_to_keep(replica_, directory_, kThisNode, [this](model::ShardId shard) {
       return heard_.contains(shard) ? &heard_.at(shard) : nullptr;
     });
   }
 
   model::Directory directory_ = directory_of_two_shards();
-  SurplusReplica replica_{.shard = model::ShardId(2), .bounds = keys_between("", "m")};
-  std::map<model::ShardId, HeardShard> heard_;
+  cluster::SurplusReplica replica_{.shard = model::ShardId(2), .bounds = keys_between("", "m")};
+  std::map<model::ShardId, cluster::HeardShard> heard_;
 };
 
 TEST_F(Retention, NeedsAGroupThatHasCaughtUpAndExcludesThisNode) {
@@ -113,8 +112,8 @@ class AdoptReplicas : public ::testing::Test {
     const model::Holder self{kThisNode, model::Incarnation(1)};
     const std::vector<model::Member> members{{self.node, self.incarnation, "n1", "n1:7"}};
     model::Directory stored = directory_;
-    const DirectoryChange change =
-        adopt_replicas(directory_, {{model::ShardId(shard), bounds}}, self, members);
+    const cluster::DirectoryChange change =
+        cluster::adopt_replicas(directory_, {{model::ShardId(shard), bounds}}, self, members);
     for (const auto& [key, value] : change.records()) {
       EXPECT_TRUE(codec::replace_record(key, value, stored).has_value());
     }
@@ -183,14 +182,15 @@ class LastReplica : public KeyspacesTest {
 
   // As a bug in the controller would.
   void strike_n3_from_the_holders() {
-    const ReadDirectory now = *local_directory(*replica(*leader()));
+    const cluster::ReadDirectory now = *cluster::local_directory(*replica(*leader()));
     model::ShardRecord record = now.directory.shards.front();
     ASSERT_EQ(std::erase_if(record.holders, [](auto each) { return each.node.value() == 3; }), 1U);
-    DirectoryChange change;
+    cluster::DirectoryChange change;
     change.put(record);
     IncrementCall call;
     const auto session = machines_[0]->node->router()->open_session();
-    call.command = base::Buffer::take(change_command(now, change, model::kClusterVersionNewest));
+    call.command =
+        base::Buffer::take(cluster::change_command(now, change, model::kClusterVersionNewest));
     call.deadline = machines_[0]->executor->now() + Duration::seconds(5);
     session->submit(call);
     ASSERT_TRUE(run_until([&call] { return call.done; }));

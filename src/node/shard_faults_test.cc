@@ -5,7 +5,7 @@
 // OSTRAKA_SHARD_SEEDS=100 runs more; OSTRAKA_SHARD_SEED=17 runs one and prints what was done.
 #include "node/shard_faults_test.h"
 
-#include "node/internal/directory_access.h"
+#include "cluster/directory/directory_access.h"
 
 #include <gtest/gtest.h>
 
@@ -306,7 +306,8 @@ class World : public NodeTest {
     if (!leader().has_value()) {
       return "no leader of the home shard";
     }
-    const std::optional<ReadDirectory> read = local_directory(*replica(*leader()));
+    const std::optional<cluster::ReadDirectory> read =
+        cluster::local_directory(*replica(*leader()));
     if (!read.has_value()) {
       return "no directory";
     }

@@ -1,11 +1,11 @@
 #include "node/survivor.h"
 
 #include "base/prng.h"
+#include "cluster/membership/engine_choice.h"
+#include "cluster/membership/origin.h"
 #include "leaderless/service.h"
 #include "node/internal/contribution.h"
-#include "node/internal/engine_choice.h"
 #include "node/internal/node_context.h"
-#include "node/internal/origin.h"
 #include "node/internal/survivor_directory.h"
 #include "store/piece_salvage.h"
 #include "wal/data_directory.h"
@@ -42,7 +42,7 @@ class Survivor::Impl {
   port::FileSystem& files_;
   wal::Identity identity_;
   wal::Identity next_;
-  Origin origin_;
+  cluster::Origin origin_;
   SurvivorReport report_;
   model::Member self_;           // as it will be
   bool has_leaderless_ = false;  // in the log
@@ -59,7 +59,7 @@ base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& 
   // With an identity and no change under way, the marker is left over from a completed join.
   report_.contributes = is_marked && (!state.has_value() || state->next.has_value());
   if (report_.contributes && !state.has_value()) {
-    OSTRAKA_ASSIGN(origin_, read_origin(files_));
+    OSTRAKA_ASSIGN(origin_, cluster::read_origin(files_));
     report_.name = origin_.name;
     return {};
   }
@@ -68,8 +68,8 @@ base::Status Survivor::Impl::open(EngineFactory open_engine, const std::string& 
   }
   identity_ = state->identity;
   OSTRAKA_ASSIGN(const protocol::Engine* const known,
-                 engine_of_directory(identity_.engine, engine));
-  OSTRAKA_ASSIGN(origin_, read_origin(files_));
+                 cluster::engine_of_directory(identity_.engine, engine));
+  OSTRAKA_ASSIGN(origin_, cluster::read_origin(files_));
   report_.name = origin_.name;
   report_.engine = known->name;
   report_.cluster = identity_.cluster;
@@ -203,7 +203,8 @@ void Survivor::Impl::give_up_home(OnDone on_done) {
 
 base::Status Survivor::Impl::finish_contribution() {
   OSTRAKA_TRY(files_.remove_tree(wal::Options{}.folder));
-  OSTRAKA_TRY(write_origin(files_, {.name = origin_.name, .joined = false, .members = {}}));
+  OSTRAKA_TRY(
+      cluster::write_origin(files_, {.name = origin_.name, .joined = false, .members = {}}));
   return wal::drop_identity(files_);
 }
 
@@ -221,7 +222,7 @@ base::Status Survivor::Impl::finish() {
   origin_.joined = false;
   origin_.members = {};
   origin_.members.voters.push_back(self_);
-  OSTRAKA_TRY(write_origin(files_, origin_));
+  OSTRAKA_TRY(cluster::write_origin(files_, origin_));
   return wal::finish_identity_change(files_);
 }
 

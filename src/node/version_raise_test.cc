@@ -1,6 +1,5 @@
 // When a cluster version may be raised, as a function of who is there and what they know.
-#include "node/internal/version_raise.h"
-
+#include "cluster/membership/version_upgrade.h"
 #include "node/keyspaces_world_test.h"
 
 #include <gtest/gtest.h>
@@ -28,7 +27,7 @@ peer::PeerConnectionStatus peer_of(std::uint32_t id, std::uint16_t knows, bool c
 class KnownByAll : public ::testing::Test {
  protected:
   [[nodiscard]] ClusterVersion known(const std::vector<peer::PeerConnectionStatus>& peers) const {
-    return known_by_all(members, model::NodeId(1), ClusterVersion(3), peers);
+    return cluster::known_by_all(members, model::NodeId(1), ClusterVersion(3), peers);
   }
   model::Configuration members{
       .voters = {member(1), member(2)}, .voters_outgoing = {}, .learners = {member(3)}};

@@ -1,5 +1,5 @@
 // The leader of the home shard keeps three or five voters, and respects what operators order.
-#include "node/internal/voter_plan.h"
+#include "cluster/membership/voter_plan.h"
 #include "node/keyspaces_world_test.h"
 #include "node/status_client_test.h"
 
@@ -18,19 +18,19 @@ using ::testing::Not;
 
 // One word per member, with identifiers from 1: V(oter) or L(earner), a zone letter, and flags:
 // x lost, ? unready, + ready but not steady, ! must stay, - draining.
-std::vector<VoterCandidate> candidates_from(const std::string& words) {
-  std::vector<VoterCandidate> members;
+std::vector<cluster::VoterCandidate> candidates_from(const std::string& words) {
+  std::vector<cluster::VoterCandidate> members;
   std::istringstream in(words);
   for (std::string word; in >> word;) {
-    VoterCandidate& member = members.emplace_back();
+    cluster::VoterCandidate& member = members.emplace_back();
     member.id = model::NodeId(static_cast<std::uint32_t>(members.size()));
     member.votes = word.starts_with('V');
     member.zone = word.find_first_of("abc") == 1 ? word.substr(1, 1) : "";
     member.must_stay = word.contains('!');
     member.is_draining = word.contains('-');
-    for (const auto& [flag, health] : {std::pair{'x', MemberHealth::lost},
-                                       {'?', MemberHealth::unready},
-                                       {'+', MemberHealth::ready}}) {
+    for (const auto& [flag, health] : {std::pair{'x', cluster::MemberHealth::lost},
+                                       {'?', cluster::MemberHealth::unready},
+                                       {'+', cluster::MemberHealth::ready}}) {
       member.health = word.contains(flag) ? health : member.health;
     }
   }
@@ -38,7 +38,7 @@ std::vector<VoterCandidate> candidates_from(const std::string& words) {
 }
 
 std::string planned_for(const std::string& words) {
-  const VoterChange change = plan_voters(candidates_from(words));
+  const cluster::VoterChange change = cluster::plan_voters(candidates_from(words));
   std::string text;
   for (const model::NodeId node : change.promoted) {
     text += "+" + std::to_string(node.value());
@@ -81,7 +81,7 @@ TEST(VoterPlan, SpreadsOverZonesButKeepsPinnedVoters) {
 
 TEST(VoterPlan, OnlyOneOfThreeVotersGetsASuccessor) {
   const auto successor = [](const std::string& words) {
-    return successor_of_voter(candidates_from(words), model::NodeId(1)).value();
+    return cluster::successor_of_voter(candidates_from(words), model::NodeId(1)).value();
   };
   EXPECT_EQ(successor("Va Vb Vc Lb La+"), 5U);
   EXPECT_EQ(successor("V V V L?"), 0U);
@@ -90,12 +90,12 @@ TEST(VoterPlan, OnlyOneOfThreeVotersGetsASuccessor) {
 }
 
 TEST(VoterPlan, WarnsWhenOneFailureWouldStopTheCluster) {
-  EXPECT_EQ(voter_warning(1, 1, 1), "");
-  EXPECT_EQ(voter_warning(5, 3, 3), "");
-  EXPECT_EQ(voter_warning(5, 5, 4), "");
-  EXPECT_THAT(voter_warning(2, 2, 2), HasSubstr("add nodes"));
-  EXPECT_THAT(voter_warning(4, 2, 2), HasSubstr("promote learners"));
-  EXPECT_THAT(voter_warning(3, 3, 2), HasSubstr("only 2 of the 3 voters"));
+  EXPECT_EQ(cluster::voter_warning(1, 1, 1), "");
+  EXPECT_EQ(cluster::voter_warning(5, 3, 3), "");
+  EXPECT_EQ(cluster::voter_warning(5, 5, 4), "");
+  EXPECT_THAT(cluster::voter_warning(2, 2, 2), HasSubstr("add nodes"));
+  EXPECT_THAT(cluster::voter_warning(4, 2, 2), HasSubstr("promote learners"));
+  EXPECT_THAT(cluster::voter_warning(3, 3, 2), HasSubstr("only 2 of the 3 voters"));
 }
 
 class ManagedVoters : public KeyspacesTest {

@@ -19,7 +19,7 @@ base::Error bad(std::string context) {
 }
 
 base::Status check_address(const char* flag, const std::string& address) {
-  if (!node::is_valid_address(address)) {
+  if (!cluster::is_valid_address(address)) {
     return std::unexpected(
         bad(fmt::format("--{} '{}' is no HOST:PORT (example: 127.0.0.1:6379)", flag, address)));
   }
@@ -38,10 +38,10 @@ bool is_any(const std::string& address) {
          address.starts_with("*:") || address.starts_with(":");
 }
 
-std::vector<std::string_view> names_of(const std::vector<node::InitialMember>& members) {
+std::vector<std::string_view> names_of(const std::vector<cluster::InitialMember>& members) {
   std::vector<std::string_view> names;
   names.reserve(members.size());
-  for (const node::InitialMember& member : members) {
+  for (const cluster::InitialMember& member : members) {
     names.push_back(member.name);
   }
   return names;
@@ -80,19 +80,19 @@ base::Status settle_membership(const Flags& flags, Settings& out) {
         bad("--cluster and --join exclude each other: --cluster names the "
             "initial members, --join enters a running cluster"));
   }
-  if (!node::is_valid_name(out.name)) {
+  if (!cluster::is_valid_name(out.name)) {
     return std::unexpected(bad(fmt::format(
         "--name '{}': letters, digits, '.', '_' and '-', at most 64 of them", out.name)));
   }
   if (flags.cluster.has_value()) {
-    OSTRAKA_ASSIGN(out.cluster, node::parse_cluster(*flags.cluster));
+    OSTRAKA_ASSIGN(out.cluster, cluster::parse_cluster(*flags.cluster));
     if (!flags.name.has_value() && out.cluster.size() > 1) {
       return std::unexpected(bad("--cluster needs --name: which of the members is this one?"));
     }
     if (!flags.name.has_value()) {
       out.name = out.cluster.front().name;
     }
-    const model::NodeId id = node::id_of(out.cluster, out.name);
+    const model::NodeId id = cluster::id_of(out.cluster, out.name);
     if (id.is_none()) {
       return std::unexpected(bad(fmt::format("--name {} is not among the members of --cluster ({})",
                                              out.name, fmt::join(names_of(out.cluster), ", "))));
@@ -211,7 +211,7 @@ base::Status settle_advertised_clients(const Flags& flags, Settings& out) {
 base::Status settle_placement(const Flags& flags, Settings& out) {
   OSTRAKA_ASSIGN(out.labels, parse_pairs("label", flags.label.value_or(""),
                                          "LABEL=VALUE (example: zone=a,host=m7)"));
-  OSTRAKA_TRY(node::capacity_in(out.labels));
+  OSTRAKA_TRY(cluster::capacity_in(out.labels));
   OSTRAKA_ASSIGN(out.redis_cluster,
                  parse_pairs("redis-cluster", flags.redis_cluster.value_or(""),
                              "KEYSPACE=HOST:PORT (example: sessions=127.0.0.1:6380)"));

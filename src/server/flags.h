@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 #include "tls/network.h"
 
 #include <cstdint>
@@ -88,7 +88,7 @@ struct Settings {
   std::string peer;
   bool peer_given = false;  // by --peer or --cluster; else a directory's own address counts
   std::string advertise;
-  std::vector<node::InitialMember> cluster;
+  std::vector<cluster::InitialMember> cluster;
   std::string engine;  // empty = not given
   std::string join;
   std::string redis;  // empty: only with TLS

@@ -310,7 +310,7 @@ ostraka_module(
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/appointed
-       leaderless versioned
+       leaderless versioned cluster
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
     message_control_test.cc

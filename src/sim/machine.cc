@@ -57,9 +57,9 @@ struct Machine::Process final : node::NodeListener {
   void on_ready(const node::Addresses&) override { ready = true; }
   void on_fatal(const base::Error& reason) override { on_fatal_call(name, reason); }
   // No fault of the simulator changes a replica's state silently, so this is a bug.
-  void on_consistency_check(model::ShardId /*shard*/, node::CheckOutcome outcome,
+  void on_consistency_check(model::ShardId /*shard*/, cluster::CheckOutcome outcome,
                             const std::string& text) override {
-    if (outcome == node::CheckOutcome::mismatch) {
+    if (outcome == cluster::CheckOutcome::mismatch) {
       on_fatal_call(name, {base::ErrorCode::corruption, "I-R5: " + text});
     }
   }

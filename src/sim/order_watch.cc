@@ -8,7 +8,7 @@
 
 namespace ostraka::sim {
 
-OrderWatch::OnEnd OrderWatch::on_step(const node::ArrivedStep& step) {
+OrderWatch::OnEnd OrderWatch::on_step(const cluster::ArrivedStep& step) {
   for (const std::string& name : world_.names()) {
     node::Node* node = world_.machine(name).node();
     if (node == nullptr || node->store() != step.store) {

@@ -5,7 +5,7 @@
 // order_for_others_refused. Threads: one. Ownership: the world outlives it.
 #pragma once
 
-#include "node/step_watch.h"
+#include "cluster/agent/step_watch.h"
 
 #include <string>
 
@@ -13,10 +13,10 @@ namespace ostraka::sim {
 
 class World;
 
-class OrderWatch final : public node::StepWatch {
+class OrderWatch final : public cluster::StepWatch {
  public:
   explicit OrderWatch(World& world) : world_(world) {}
-  [[nodiscard]] OnEnd on_step(const node::ArrivedStep& step) override;
+  [[nodiscard]] OnEnd on_step(const cluster::ArrivedStep& step) override;
 
  private:
   // Done, it fails the run with `violation`; refused as stale, it sets `mark`.

@@ -35,7 +35,8 @@ HASHED = r"(?:unordered_(?:multi)?(?:map|set)|(?:flat|node)_hash_(?:map|set))"
 
 PLANT_BUG = re.compile(r"\bPlantBug\b|#\s*include\s+\"base/plant_bug\.h\"")
 
-DETERMINISTIC_OUTSIDE_LAYERS = {"node", "sim", "sim_ports", "lab/core", "lab/protocols"}
+DETERMINISTIC_OUTSIDE_LAYERS = {
+    "admin", "cluster", "node", "sim", "sim_ports", "lab/core", "lab/protocols"}
 
 
 def is_deterministic(source):

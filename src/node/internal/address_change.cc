@@ -1,6 +1,6 @@
 #include "node/internal/address_change.h"
 
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 #include "node/internal/peer_watch.h"
 
 #include <fmt/format.h>
@@ -13,8 +13,9 @@
 namespace ostraka::node {
 
 void AddressChange::begin() {
-  for (const model::Member& member : all_members(node_.members())) {
-    const auto given = std::ranges::find(node_.options.cluster, member.name, &InitialMember::name);
+  for (const model::Member& member : cluster::all_members(node_.members())) {
+    const auto given =
+        std::ranges::find(node_.options.cluster, member.name, &cluster::InitialMember::name);
     if (given != node_.options.cluster.end() && given->address != member.peer_address) {
       node_.parts.transport->try_address(member.id, given->address);
     }
@@ -22,12 +23,12 @@ void AddressChange::begin() {
 }
 
 void AddressChange::on_greeting(base::ByteView body) {
-  const base::Result<AdminRequest> request = decode_admin_request(body);
-  if (!request.has_value() || request->op != AdminOp::greet ||
-      !is_valid_address(request->address)) {
+  const base::Result<cluster::AdminRequest> request = cluster::decode_admin_request(body);
+  if (!request.has_value() || request->op != cluster::AdminOp::greet ||
+      !cluster::is_valid_address(request->address)) {
     return;
   }
-  for (const model::Member& member : all_members(node_.members())) {
+  for (const model::Member& member : cluster::all_members(node_.members())) {
     if (member.name == request->name && !member.incarnation.is_none() &&
         member.incarnation == request->incarnation && member.peer_address != request->address) {
       node_.parts.transport->try_address(member.id, request->address);

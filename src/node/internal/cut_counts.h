@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/time.h"
+#include "cluster/router_calls.h"
 #include "gateway/resp/server_info.h"
-#include "node/internal/router_calls.h"
 #include "port/executor.h"
 #include "router/router.h"
 
@@ -42,7 +42,7 @@ class CutCounts {
   gateway::resp::DatabaseFacts facts_;
   double remaining_ms_ = 0;
   std::unique_ptr<port::Timer> timer_;
-  RouterCalls calls_;
+  cluster::RouterCalls calls_;
 };
 
 }  // namespace ostraka::node

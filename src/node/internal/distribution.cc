@@ -1,10 +1,10 @@
 #include "node/internal/distribution.h"
 
-#include "node/internal/admin.h"
-#include "node/internal/json_text.h"
-#include "node/internal/node_view.h"
-#include "node/internal/removal_guard.h"
-#include "node/internal/reported_bounds.h"
+#include "admin/views/node_view.h"
+#include "cluster/directory/reported_bounds.h"
+#include "cluster/json_text.h"
+#include "cluster/membership/removal_guard.h"
+#include "cluster/rpc/admin_service.h"
 #include "txn/transaction_layer.h"
 
 #include <algorithm>
@@ -120,9 +120,9 @@ Distribution::Distribution(const Parts& parts)
 
 Distribution::~Distribution() { alive_.reset(); }
 
-void Distribution::begin(Admin& admin) {
+void Distribution::begin(cluster::Admin& admin) {
   admin.set_keyspaces(
-      [this](const std::string& what, const std::string& body, Admin::OnReply on_reply) {
+      [this](const std::string& what, const std::string& body, cluster::Admin::OnReply on_reply) {
         const replica::Replica* home = parts_.store.find(model::kHomeShard);
         if (home->cluster_version() >= kNeeded) {
           history_requests_.handle(what, body, std::move(on_reply));
@@ -130,13 +130,14 @@ void Distribution::begin(Admin& admin) {
           early_.push_back({what, body, std::move(on_reply), parts_.executor.now() + kEarlyLimit});
         }
       });
-  admin.set_copies([this](const std::string& body, Admin::OnReply on_reply) {
+  admin.set_copies([this](const std::string& body, cluster::Admin::OnReply on_reply) {
     copy_answers_.answer(body, std::move(on_reply));
   });
   admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
     const model::Directory& directory = router_.map().directory();
-    const std::string need = removal_objection(member, directory, controller_.picture_of(directory),
-                                               silent, controller_.silence_of(member.id));
+    const std::string need =
+        cluster::removal_objection(member, directory, controller_.picture_of(directory), silent,
+                                   controller_.silence_of(member.id));
     return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, directory) : need;
   });
   recovery_.begin(admin);
@@ -146,7 +147,8 @@ void Distribution::begin(Admin& admin) {
   frozen_.begin(admin);
   admin.set_voter_policy(voters_);
   voters_.begin();
-  if (const std::shared_ptr<const ReadDirectory> stored = local_.read(); stored != nullptr) {
+  if (const std::shared_ptr<const cluster::ReadDirectory> stored = local_.read();
+      stored != nullptr) {
     checkpoints_.begin(*stored);
   }
   look();
@@ -174,7 +176,7 @@ void Distribution::on_leader(model::ShardId shard) {
 }
 
 void Distribution::on_report(model::NodeId from, base::ByteView body) {
-  if (is_node_report(body)) {
+  if (cluster::is_node_report(body)) {
     nodes_.on_frame(from, body);
   } else {
     reports_.on_frame(from, body);
@@ -243,7 +245,7 @@ void Distribution::look() {
     return;
   }
   versions_.tick();
-  const std::uint64_t version = local_directory_version(*home);
+  const std::uint64_t version = cluster::local_directory_version(*home);
   if (version != routed_) {
     route();
   }
@@ -280,7 +282,7 @@ void Distribution::look_at_moves() {
     return;
   }
   replica::Replica* home = parts_.store.find(model::kHomeShard);
-  if (home != nullptr && local_directory_version(*home) != routed_) {
+  if (home != nullptr && cluster::local_directory_version(*home) != routed_) {
     route();
   }
   mover_.look(home != nullptr && home->leads());
@@ -326,7 +328,9 @@ void Distribution::announce_self(const model::Directory& directory) {
     change["labels"] = parts_.labels;
   }
   admin_->execute(
-      {.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
+      {.op = cluster::AdminOp::keyspaces,
+       .name = cluster::to_text(change),
+       .address = "node/change"},
       [this, labels, alive = std::weak_ptr<bool>(alive_)](const base::Result<std::string>& done) {
         if (labels && done.has_value() && !alive.expired()) {
           parts_.labels.clear();
@@ -335,7 +339,7 @@ void Distribution::announce_self(const model::Directory& directory) {
 }
 
 void Distribution::route() {
-  const std::shared_ptr<const ReadDirectory> read = local_.read();
+  const std::shared_ptr<const cluster::ReadDirectory> read = local_.read();
   if (read == nullptr) {
     return;
   }
@@ -349,16 +353,16 @@ void Distribution::route() {
   expected_.clear();
   model::Directory directory = read->directory;
   std::vector<model::ShardRecord>& shards = directory.shards;
-  take_bounds(shards, reports_.heard());
+  cluster::take_bounds(shards, reports_.heard());
   for (model::ShardRecord& shard : shards) {
-    model::ShardRecord* parent = shard.expected ? parent_of(shard, shards) : nullptr;
+    model::ShardRecord* parent = shard.expected ? cluster::parent_of(shard, shards) : nullptr;
     if (parent == nullptr) {
       continue;
     }
     if (reports_.leader_of(shard.id).is_none()) {
       expected_.insert(shard.id);
     } else {
-      take_apart(*parent, shard);
+      cluster::take_apart(*parent, shard);
     }
   }
   router_.set_map(std::make_shared<const router::ShardMap>(std::move(directory)));
@@ -374,7 +378,8 @@ void Distribution::route() {
 void Distribution::follow() {
   reading_ = true;
   read_again_at_ = parts_.executor.now() + kReadAgain;
-  directory_.read([this, alive = std::weak_ptr<bool>(alive_)](base::Result<ReadDirectory> read) {
+  directory_.read([this,
+                   alive = std::weak_ptr<bool>(alive_)](base::Result<cluster::ReadDirectory> read) {
     if (alive.expired()) {
       return;
     }

@@ -5,29 +5,31 @@
 // reactor. Ownership: Machinery; the parts that it is given outlive it.
 #pragma once
 
+#include "admin/api/history_requests.h"
+#include "admin/api/keyspace_requests.h"
+#include "cluster/agent/diverged_replicas.h"
+#include "cluster/agent/frozen_shards.h"
+#include "cluster/agent/leaderless_host.h"
+#include "cluster/agent/mvcc_retention_sync.h"
+#include "cluster/agent/primary_config_sync.h"
+#include "cluster/agent/replica_adoption.h"
+#include "cluster/agent/replica_inspection.h"
+#include "cluster/agent/replica_manager.h"
+#include "cluster/agent/replica_shard.h"
+#include "cluster/agent/shard_versions.h"
+#include "cluster/controller/controller.h"
+#include "cluster/controller/merge_coordinator.h"
+#include "cluster/controller/ring_manager.h"
+#include "cluster/directory/directory_access.h"
+#include "cluster/directory/directory_checkpoints.h"
+#include "cluster/membership/voter_manager.h"
+#include "cluster/migration/migration_manager.h"
+#include "cluster/rate_limited_log.h"
+#include "cluster/reports/shard_reports.h"
+#include "cluster/rpc/admin_service.h"
 #include "leaderless/service.h"
-#include "node/internal/adoption.h"
-#include "node/internal/appointments.h"
-#include "node/internal/controller.h"
-#include "node/internal/copy_answers.h"
-#include "node/internal/copy_keeper.h"
+#include "node/environment.h"
 #include "node/internal/cut_counts.h"
-#include "node/internal/directory_access.h"
-#include "node/internal/directory_checkpoints.h"
-#include "node/internal/frozen_shards.h"
-#include "node/internal/history_keeper.h"
-#include "node/internal/history_requests.h"
-#include "node/internal/keyspace_requests.h"
-#include "node/internal/leaderless_host.h"
-#include "node/internal/merger.h"
-#include "node/internal/mover.h"
-#include "node/internal/parted_copies.h"
-#include "node/internal/piece_versions.h"
-#include "node/internal/repeat_guard.h"
-#include "node/internal/replica_shard.h"
-#include "node/internal/ring_keeper.h"
-#include "node/internal/shard_reports.h"
-#include "node/internal/voter_keeper.h"
 #include "placement/overview.h"
 #include "router/cluster_router.h"
 
@@ -40,8 +42,6 @@
 #include <vector>
 
 namespace ostraka::node {
-
-class Admin;
 
 class Distribution {
  public:
@@ -74,7 +74,7 @@ class Distribution {
 
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
-  [[nodiscard]] ShardReports& reports() { return reports_; }
+  [[nodiscard]] cluster::ShardReports& reports() { return reports_; }
   // Whether anti-entropy can bring this node's leaderless rows back. False while that is unknown.
   [[nodiscard]] bool are_leaderless_keys_replicated() const {
     return are_leaderless_keys_replicated_;
@@ -91,7 +91,7 @@ class Distribution {
   // Opens what the disk has. Blocks (start-up); the home shard is open.
   void open_stored() { copies_.open_stored(); }
   // From then on the directory is followed, and requests are answered through `admin`.
-  void begin(Admin& admin);
+  void begin(cluster::Admin& admin);
   // Where clients of Redis Cluster reach this node, by keyspace.
   void announce(std::map<std::string, std::string> cluster_addresses) {
     cluster_addresses_ = std::move(cluster_addresses);
@@ -119,34 +119,34 @@ class Distribution {
   void follow();
 
   Parts parts_;
-  GuardedLog log_;  // a step that has to wait is tried several times a second
-  LoadSamples samples_;
-  ShardReports reports_;
-  NodeReports nodes_;
-  ReplicaShards shards_;
-  LeaderlessHost leaderless_host_;
+  cluster::GuardedLog log_;  // a step that has to wait is tried several times a second
+  cluster::LoadSamples samples_;
+  cluster::ShardReports reports_;
+  cluster::NodeReports nodes_;
+  cluster::ReplicaShards shards_;
+  cluster::LeaderlessHost leaderless_host_;
   leaderless::Service leaderless_;
   router::ClusterRouter router_;
-  LocalDirectory local_;
-  DirectoryAccess directory_;
-  DirectoryCheckpoints checkpoints_;
-  CopyKeeper copies_;
-  Adoption adoption_;
-  Appointments appointments_;
-  PartedCopies parted_;
-  PieceVersions versions_;
-  HistoryKeeper histories_;
-  ShardOrders orders_;
-  CopyAnswers copy_answers_;
-  ShardRecovery recovery_;
-  Merger merger_;
-  Controller controller_;
-  VoterKeeper voters_;
-  FrozenShards frozen_;
-  RingKeeper rings_;
-  KeyspaceRequests requests_;
-  HistoryRequests history_requests_;
-  Mover mover_;
+  cluster::LocalDirectory local_;
+  cluster::DirectoryAccess directory_;
+  cluster::DirectoryCheckpoints checkpoints_;
+  cluster::CopyKeeper copies_;
+  cluster::Adoption adoption_;
+  cluster::Appointments appointments_;
+  cluster::PartedCopies parted_;
+  cluster::PieceVersions versions_;
+  cluster::HistoryKeeper histories_;
+  cluster::ShardOrders orders_;
+  cluster::CopyAnswers copy_answers_;
+  cluster::ShardRecovery recovery_;
+  cluster::Merger merger_;
+  cluster::Controller controller_;
+  cluster::VoterKeeper voters_;
+  cluster::FrozenShards frozen_;
+  cluster::RingKeeper rings_;
+  admin::KeyspaceRequests requests_;
+  admin::HistoryRequests history_requests_;
+  cluster::Mover mover_;
   CutCounts cut_counts_;
   std::unique_ptr<port::Timer> moves_timer_;
   std::unique_ptr<port::Timer> timer_;
@@ -159,12 +159,12 @@ class Distribution {
   bool reading_ = false;
   bool is_stopped_ = false;
   std::map<std::string, std::string> cluster_addresses_;
-  Admin* admin_ = nullptr;
+  cluster::Admin* admin_ = nullptr;
   // Asked in the first moments of a cluster, before its version is raised.
   struct Early {
     std::string what;
     std::string body;
-    KeyspaceRequests::OnReply on_reply;
+    admin::KeyspaceRequests::OnReply on_reply;
     base::Instant deadline;
   };
   std::vector<Early> early_;

@@ -1,6 +1,6 @@
 #include "node/internal/forming.h"
 
-#include "node/internal/engine_choice.h"
+#include "cluster/membership/engine_choice.h"
 #include "node/internal/greeting.h"
 #include "node/internal/peer_watch.h"
 
@@ -39,7 +39,9 @@ Forming::Forming(NodeContext& node, std::move_only_function<base::Status()> on_f
       notice_(node.environment.executor.make_timer([this] { tell_missing(); })),
       notice_pause_(kNoticePause) {}
 
-bool Forming::is_done(const Origin& origin) { return origin.joined || is_complete(origin.members); }
+bool Forming::is_done(const cluster::Origin& origin) {
+  return origin.joined || is_complete(origin.members);
+}
 
 void Forming::begin() {
   seen_ = node_.origin.members;
@@ -75,13 +77,13 @@ std::string Forming::whom_it_waits_for() const {
 void Forming::ask_all() {
   heard_ = node_.origin.members;
   waiting_ = node_.origin.members.voters.size() - 1;
-  const AdminRequest request = Greeting::of(node_);
+  const cluster::AdminRequest request = Greeting::of(node_);
   for (const model::Member& member : node_.origin.members.voters) {
     if (member.id == node_.identity.node) {
       continue;
     }
     node_.parts.transport->call_address(
-        member.peer_address, peer::FrameType::join_request, encode(request),
+        member.peer_address, peer::FrameType::join_request, cluster::encode(request),
         node_.now() + kGreetLimit,
         [this, alive = node_.alive(), id = member.id](base::Result<base::Buffer> reply) {
           if (!alive.expired()) {
@@ -96,9 +98,9 @@ void Forming::on_greeted(model::NodeId member, base::Result<base::Buffer> reply)
   if (!node_.serving || node_.failed || node_.replica() != nullptr) {
     return;  // stopping, or finished by another's answer
   }
-  const base::Result<JoinReply> answer = reply.has_value()
-                                             ? decode_join_reply(reply->view())
-                                             : std::unexpected(std::move(reply).error());
+  const base::Result<cluster::JoinReply> answer = reply.has_value()
+                                                      ? cluster::decode_join_reply(reply->view())
+                                                      : std::unexpected(std::move(reply).error());
   const wal::Identity& own = node_.identity;
   if (answer.has_value() && answer->cluster == own.cluster &&
       answer->engine != node_.engine->number) {
@@ -111,7 +113,7 @@ void Forming::on_greeted(model::NodeId member, base::Result<base::Buffer> reply)
       return;
     }
     // `not_found` is the word of the release before for a removed member.
-    if (answer->error == static_cast<std::uint16_t>(kRemoved) ||
+    if (answer->error == static_cast<std::uint16_t>(cluster::kRemoved) ||
         answer->error == static_cast<std::uint16_t>(base::ErrorCode::not_found)) {
       refuse_directory_of_removed(node_);
       return;
@@ -140,12 +142,12 @@ void Forming::on_greeted(model::NodeId member, base::Result<base::Buffer> reply)
 
 // Who is right is decided by the cluster that is there, or by the lower id: one of two gives up,
 // and the other waits for it to come back.
-void Forming::on_other_engine(model::NodeId member, const JoinReply& answer) {
+void Forming::on_other_engine(model::NodeId member, const cluster::JoinReply& answer) {
   if (is_complete(answer.members) || member < node_.identity.node) {
     const model::Member* other = find(node_.origin.members, member);
     node_.fatal({base::ErrorCode::identity_mismatch,
-                 other_engine(other == nullptr ? "the cluster" : "'" + other->name + "'",
-                              answer.engine, node_.engine->number)});
+                 cluster::other_engine(other == nullptr ? "the cluster" : "'" + other->name + "'",
+                                       answer.engine, node_.engine->number)});
     return;
   }
   end_round();
@@ -166,7 +168,7 @@ void Forming::end_round() {
 // Durable before anything is built on it. Blocking, as all of starting.
 void Forming::adopt(const model::Configuration& members) {
   node_.origin.members = members;
-  base::Status done = write_origin(node_.environment.files, node_.origin);
+  base::Status done = cluster::write_origin(node_.environment.files, node_.origin);
   if (done.has_value()) {
     done = on_formed_();
   }

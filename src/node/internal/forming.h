@@ -11,8 +11,8 @@
 #pragma once
 
 #include "base/result.h"
+#include "cluster/rpc/admin_frame.h"
 #include "model/membership.h"
-#include "node/internal/admin_frame.h"
 #include "node/internal/node_context.h"
 
 #include <cstddef>
@@ -28,7 +28,7 @@ class Forming {
   Forming(NodeContext& node, std::move_only_function<base::Status()> on_formed);
 
   // Whether the directory of `origin` is that of a cluster that has begun.
-  [[nodiscard]] static bool is_done(const Origin& origin);
+  [[nodiscard]] static bool is_done(const cluster::Origin& origin);
   void begin();
   void stop();
   // For the operator, while the cluster has not begun.
@@ -38,7 +38,7 @@ class Forming {
   void ask_all();
   void tell_missing();
   void on_greeted(model::NodeId member, base::Result<base::Buffer> reply);
-  void on_other_engine(model::NodeId member, const JoinReply& answer);
+  void on_other_engine(model::NodeId member, const cluster::JoinReply& answer);
   void end_round();
   void adopt(const model::Configuration& members);
 

@@ -1,6 +1,6 @@
 #include "node/internal/greeting.h"
 
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 #include "node/internal/forming.h"
 
 #include <fmt/format.h>
@@ -22,11 +22,11 @@ constexpr std::uint64_t kRoundsForOthers = 2;
 Greeting::Greeting(NodeContext& node)
     : node_(node), leaderless_since_(node.now()), greeted_at_(node.now()) {}
 
-AdminRequest Greeting::of(const NodeContext& node) {
+cluster::AdminRequest Greeting::of(const NodeContext& node) {
   const std::vector<model::Member>& known = node.parts.store->members();
   const auto self = std::ranges::find(known, node.identity.node, &model::Member::id);
   return {.id = node.identity.node.value(),
-          .op = AdminOp::greet,
+          .op = cluster::AdminOp::greet,
           .name = node.origin.name,
           .address = self == known.end() ? node.first_address() : self->peer_address,
           .incarnation = node.identity.incarnation,
@@ -62,14 +62,14 @@ void Greeting::greet(bool everybody) {
   }
   std::vector<model::Member> members = node_.parts.store->members();
   if (members.empty()) {
-    members = all_members(node_.origin.members);
+    members = cluster::all_members(node_.origin.members);
   }
   rounds_ += everybody ? 1 : 0;
-  AdminRequest request = of(node_);
+  cluster::AdminRequest request = of(node_);
   if (std::string address = address_to_tell(); !address.empty()) {
     request.address = std::move(address);
   }
-  const std::string greeting = encode(request);
+  const std::string greeting = cluster::encode(request);
   for (const model::Member& member : members) {
     if (member.id == node_.identity.node || (!everybody && !strangers.contains(member.id))) {
       continue;
@@ -80,7 +80,7 @@ void Greeting::greet(bool everybody) {
           if (alive.expired() || !reply.has_value()) {
             return;
           }
-          if (const auto answer = decode_join_reply(reply->view()); answer.has_value()) {
+          if (const auto answer = cluster::decode_join_reply(reply->view()); answer.has_value()) {
             on_answer(name, *answer);
           }
         });
@@ -88,7 +88,7 @@ void Greeting::greet(bool everybody) {
 }
 
 // A cluster that was begun anew with the same list has the same identifier: only disks differ.
-bool Greeting::is_of_another_cluster(const JoinReply& answer) const {
+bool Greeting::is_of_another_cluster(const cluster::JoinReply& answer) const {
   const std::vector<model::Member>& known = node_.parts.store->members();
   const auto here = std::ranges::find(known, answer.node, &model::Member::id);
   const auto there = std::ranges::find(answer.members.voters, answer.node, &model::Member::id);
@@ -97,7 +97,7 @@ bool Greeting::is_of_another_cluster(const JoinReply& answer) const {
          here->incarnation != there->incarnation;
 }
 
-void Greeting::on_answer(const std::string& member, const JoinReply& answer) {
+void Greeting::on_answer(const std::string& member, const cluster::JoinReply& answer) {
   std::string news = answer.text;
   of_another_cluster_.erase(member);
   if (is_of_another_cluster(answer)) {
@@ -117,7 +117,7 @@ void Greeting::on_answer(const std::string& member, const JoinReply& answer) {
   } else if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
     refuse_disk(node_, answer.text);
     return;
-  } else if (answer.error == static_cast<std::uint16_t>(kRemoved)) {
+  } else if (answer.error == static_cast<std::uint16_t>(cluster::kRemoved)) {
     // The leader stops replicating to a removed node, often before that has applied its removal.
     has_followed_ ? node_.retire() : refuse_directory_of_removed(node_);
     return;

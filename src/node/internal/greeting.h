@@ -9,8 +9,8 @@
 #pragma once
 
 #include "base/time.h"
+#include "cluster/rpc/admin_frame.h"
 #include "model/ids.h"
-#include "node/internal/admin_frame.h"
 #include "node/internal/node_context.h"
 
 #include <cstdint>
@@ -24,7 +24,7 @@ class Greeting {
   explicit Greeting(NodeContext& node);
 
   // What every greeting says.
-  [[nodiscard]] static AdminRequest of(const NodeContext& node);
+  [[nodiscard]] static cluster::AdminRequest of(const NodeContext& node);
   // Twice a second while the shard is open. `moved`: the membership has this node elsewhere.
   void look(const replica::Replica& replica, bool moved);
   // Where a member said that it is connected to this node; empty while nobody said so.
@@ -33,8 +33,8 @@ class Greeting {
  private:
   void greet(bool everybody);
   [[nodiscard]] std::string address_to_tell() const;
-  [[nodiscard]] bool is_of_another_cluster(const JoinReply& answer) const;
-  void on_answer(const std::string& member, const JoinReply& answer);
+  [[nodiscard]] bool is_of_another_cluster(const cluster::JoinReply& answer) const;
+  void on_answer(const std::string& member, const cluster::JoinReply& answer);
 
   NodeContext& node_;
   base::Instant leaderless_since_;

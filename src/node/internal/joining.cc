@@ -1,6 +1,6 @@
 #include "node/internal/joining.h"
 
-#include "node/internal/engine_choice.h"
+#include "cluster/membership/engine_choice.h"
 
 #include <fmt/format.h>
 
@@ -54,14 +54,14 @@ void Joining::begin() {
 }
 
 void Joining::ask(const std::string& address) {
-  const AdminRequest request{
+  const cluster::AdminRequest request{
       .id = 0,
-      .op = AdminOp::join,
+      .op = cluster::AdminOp::join,
       .name = node_.options.name,
       .address = node_.first_address(),
       .incarnation = node_.identity.incarnation,
       .engine = node_.options.engine.empty() ? std::uint8_t{0} : node_.engine->number};
-  transport_->call_address(address, peer::FrameType::join_request, encode(request),
+  transport_->call_address(address, peer::FrameType::join_request, cluster::encode(request),
                            node_.now() + kJoinLimit,
                            [this, alive = node_.alive()](base::Result<base::Buffer> reply) {
                              if (!alive.expired()) {
@@ -72,8 +72,9 @@ void Joining::ask(const std::string& address) {
 }
 
 void Joining::on_reply(base::Result<base::Buffer> reply) {
-  base::Result<JoinReply> answer = reply.has_value() ? decode_join_reply(reply->view())
-                                                     : std::unexpected(std::move(reply).error());
+  base::Result<cluster::JoinReply> answer = reply.has_value()
+                                                ? cluster::decode_join_reply(reply->view())
+                                                : std::unexpected(std::move(reply).error());
   if (!answer.has_value()) {
     refused(with_port_advice(std::move(answer).error()), {});
     return;
@@ -96,21 +97,22 @@ void Joining::on_reply(base::Result<base::Buffer> reply) {
 }
 
 // The cluster's, unless the operator said otherwise.
-base::Status Joining::adopt_engine(const JoinReply& answer) {
+base::Status Joining::adopt_engine(const cluster::JoinReply& answer) {
   const std::string& asked = node_.options.engine;
-  const base::Result<const protocol::Engine*> engine = engine_of_directory(answer.engine, asked);
+  const base::Result<const protocol::Engine*> engine =
+      cluster::engine_of_directory(answer.engine, asked);
   if (!engine.has_value()) {
-    return base::fail(engine.error().code,
-                      asked.empty()
-                          ? engine.error().context
-                          : other_engine("the cluster", answer.engine, node_.identity.engine));
+    return base::fail(
+        engine.error().code,
+        asked.empty() ? engine.error().context
+                      : cluster::other_engine("the cluster", answer.engine, node_.identity.engine));
   }
   node_.engine = *engine;
   node_.identity.engine = node_.engine->number;
   return {};
 }
 
-void Joining::admitted(const JoinReply& answer) {
+void Joining::admitted(const cluster::JoinReply& answer) {
   node_.identity.cluster = answer.cluster;
   node_.identity.node = answer.node;
   node_.origin.members = answer.members;

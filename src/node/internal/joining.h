@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "node/internal/admin_frame.h"
+#include "cluster/rpc/admin_frame.h"
 #include "node/internal/node_context.h"
 #include "peer/transport.h"
 
@@ -26,8 +26,8 @@ class Joining {
  private:
   void ask(const std::string& address);
   void on_reply(base::Result<base::Buffer> reply);
-  [[nodiscard]] base::Status adopt_engine(const JoinReply& answer);
-  void admitted(const JoinReply& answer);
+  [[nodiscard]] base::Status adopt_engine(const cluster::JoinReply& answer);
+  void admitted(const cluster::JoinReply& answer);
   void refused(base::Error error, const std::string& redirect);
 
   NodeContext& node_;

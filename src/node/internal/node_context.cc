@@ -1,7 +1,7 @@
 #include "node/internal/node_context.h"
 
-#include "node/cluster.h"
-#include "node/internal/wildcard_address.h"
+#include "cluster/membership/members.h"
+#include "cluster/membership/wildcard_address.h"
 #include "replica/membership_target.h"
 
 #include <algorithm>
@@ -106,7 +106,7 @@ std::string NodeContext::claimed_address() const {
     return options.advertise;
   }
   const std::string& listen = options.peer_listen;
-  return is_wildcard(listen) || listen.ends_with(":0") ? std::string() : listen;
+  return cluster::is_wildcard(listen) || listen.ends_with(":0") ? std::string() : listen;
 }
 
 std::string NodeContext::first_address() const {
@@ -136,7 +136,7 @@ const model::Member* NodeContext::own_entry() const {
 }
 
 std::string NodeContext::name_of(model::NodeId node) const {
-  for (const model::Member& member : all_members(members())) {
+  for (const model::Member& member : cluster::all_members(members())) {
     if (member.id == node) {
       return member.name;
     }

@@ -5,21 +5,21 @@
 // the phases, and all of them live as long as the node.
 #pragma once
 
+#include "admin/status/replica_counters.h"
 #include "base/prng.h"
+#include "cluster/consistency/consistency_checks.h"
+#include "cluster/membership/origin.h"
+#include "cluster/membership/version_upgrade.h"
+#include "cluster/rate_limited_log.h"
+#include "cluster/rpc/admin_service.h"
 #include "gateway/http/server.h"
 #include "gateway/resp/key_news.h"
 #include "gateway/resp/server.h"
 #include "kv/key_count.h"
-#include "node/internal/admin.h"
 #include "node/internal/channel_frames.h"
-#include "node/internal/consistency_checks.h"
-#include "node/internal/copy_counts.h"
 #include "node/internal/copy_frames.h"
 #include "node/internal/distribution.h"
-#include "node/internal/origin.h"
-#include "node/internal/repeat_guard.h"
 #include "node/internal/slot_view.h"
-#include "node/internal/version_raise.h"
 #include "node/node.h"
 #include "peer/transport.h"
 #include "protocol/engines/engines.h"
@@ -51,14 +51,14 @@ struct Machinery {
   gateway::resp::Channels channels;
   gateway::resp::Tracking tracking;
   std::unique_ptr<gateway::resp::KeyNews> key_news;
-  std::unique_ptr<LocalChecksums> checksums;
+  std::unique_ptr<cluster::LocalChecksums> checksums;
   std::unique_ptr<store::Store> store;
   std::unique_ptr<Distribution> distribution;
-  std::unique_ptr<Admin> admin;
-  std::unique_ptr<ConsistencyChecks> checks;
+  std::unique_ptr<cluster::Admin> admin;
+  std::unique_ptr<cluster::ConsistencyChecks> checks;
   std::unique_ptr<kv::KeyCounter> keys;
   std::unique_ptr<kv::KeyCounter> script_counts;
-  std::unique_ptr<VersionRaise> version;
+  std::unique_ptr<cluster::VersionRaise> version;
   std::unique_ptr<ChannelFrames> channel_frames;
   std::unique_ptr<CopyFrames> copy_frames;
   std::unique_ptr<gateway::resp::Server> redis;
@@ -108,14 +108,14 @@ struct NodeContext {
   NodeListener& listener;
   base::Prng prng;
   wal::Identity identity;
-  Origin origin;
+  cluster::Origin origin;
   const protocol::Engine* engine = nullptr;  // once the identity is known
   base::Instant started_at;
-  CopyCounts closed_copies;
+  admin::CopyCounts closed_copies;
   Machinery parts;
   std::string redis_tls;  // where clients are served with TLS; empty: nowhere
   std::string http_tls;
-  GuardedLog guarded_log{environment.executor, environment.log};
+  cluster::GuardedLog guarded_log{environment.executor, environment.log};
   bool failed = false;
   bool removed = false;
   bool serving = false;  // from the opening of the front ends to stop()

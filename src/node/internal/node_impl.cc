@@ -1,19 +1,20 @@
 #include "node/internal/node_impl.h"
 
+#include "admin/http_routes.h"
 #include "base/assert.h"
 #include "base/planted_bug.h"
+#include "cluster/membership/engine_choice.h"
+#include "cluster/membership/members.h"
+#include "cluster/membership/wildcard_address.h"
 #include "gateway/resp/script_runner.h"
-#include "node/cluster.h"
 #include "node/internal/contribution.h"
-#include "node/internal/engine_choice.h"
-#include "node/internal/http_routes.h"
 #include "node/internal/start_room.h"
-#include "node/internal/wildcard_address.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -91,14 +92,14 @@ base::Status Node::Impl::start() {
 base::Status Node::Impl::open_known(const wal::Identity& stored) {
   const Options& options = context_.options;
   context_.identity = stored;
-  OSTRAKA_ASSIGN(context_.origin, read_origin(context_.environment.files));
+  OSTRAKA_ASSIGN(context_.origin, cluster::read_origin(context_.environment.files));
   const std::string& name = context_.origin.name;
   if (name != options.name) {
     return base::fail(base::ErrorCode::identity_mismatch,
                       fmt::format("the data directory belongs to node '{}', --name says '{}'", name,
                                   options.name));
   }
-  OSTRAKA_ASSIGN(context_.engine, engine_of_directory(stored.engine, options.engine));
+  OSTRAKA_ASSIGN(context_.engine, cluster::engine_of_directory(stored.engine, options.engine));
   if (!options.join.empty()) {
     context_.log(LogLevel::info, fmt::format("--join {} is ignored: the directory is that of "
                                              "member '{}' already",
@@ -114,7 +115,7 @@ base::Status Node::Impl::begin_fresh() {
     options.peer_listen = kPeerListen;
   }
   context_.origin.name = options.name;
-  OSTRAKA_ASSIGN(context_.engine, engine_asked_for(options.engine));
+  OSTRAKA_ASSIGN(context_.engine, cluster::engine_asked_for(options.engine));
   identity.engine = context_.engine->number;
   identity.incarnation = model::Incarnation(context_.prng.next() | 1U);
   if (planted(base::PlantedBug::node_wiped_voter_votes)) {
@@ -140,37 +141,37 @@ base::Status Node::Impl::begin_fresh() {
 base::Status Node::Impl::announce_on_disk() {
   const Options& options = context_.options;
   model::Incarnation& own = context_.identity.incarnation;
-  if (const base::Result<Origin> before = read_origin(context_.environment.files);
+  if (const base::Result<cluster::Origin> before = cluster::read_origin(context_.environment.files);
       before.has_value() && before->joined && before->name == options.name) {
-    const std::vector<model::Member> members = all_members(before->members);
+    const std::vector<model::Member> members = cluster::all_members(before->members);
     const auto self = std::ranges::find(members, options.name, &model::Member::name);
     if (self != members.end() && !self->incarnation.is_none()) {
       own = self->incarnation;
       return {};
     }
   }
-  Origin asking{.name = options.name, .joined = true, .members = {}};
+  cluster::Origin asking{.name = options.name, .joined = true, .members = {}};
   asking.members.learners.push_back({.id = {},
                                      .incarnation = own,
                                      .name = options.name,
                                      .peer_address = context_.first_address()});
-  return write_origin(context_.environment.files, asking);
+  return cluster::write_origin(context_.environment.files, asking);
 }
 
 base::Status Node::Impl::initialise() {
   const Options& options = context_.options;
   wal::Identity& identity = context_.identity;
-  std::vector<InitialMember> members = options.cluster;
+  std::vector<cluster::InitialMember> members = options.cluster;
   if (members.empty()) {
     members.push_back({.name = options.name, .address = context_.first_address()});
     identity.cluster = model::ClusterId(context_.prng.next() | 1U);
   } else {
-    identity.cluster = cluster_of(members);
+    identity.cluster = cluster::cluster_of(members);
   }
-  identity.node = id_of(members, options.name);
+  identity.node = cluster::id_of(members, options.name);
   identity.begun_with = options.version_known;
   OSTRAKA_ASSERT(!identity.node.is_none(), "the name is checked to be in the list");
-  context_.origin.members = initial_configuration(members);
+  context_.origin.members = cluster::initial_configuration(members);
   for (model::Member& member : context_.origin.members.voters) {
     if (member.id == identity.node) {
       member.incarnation = identity.incarnation;
@@ -183,7 +184,7 @@ base::Status Node::Impl::initialise() {
 }
 
 base::Status Node::Impl::keep_identity() {
-  OSTRAKA_TRY(write_origin(context_.environment.files, context_.origin));
+  OSTRAKA_TRY(cluster::write_origin(context_.environment.files, context_.origin));
   return wal::initialise_data_directory(context_.environment.files, context_.identity);
 }
 
@@ -197,10 +198,10 @@ base::Status Node::Impl::open() {
   // A log from before incarnations stood in the first configuration is a formed cluster's, too.
   OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));
   watch_version();
-  const std::vector<InitialMember>& given = context_.options.cluster;
+  const std::vector<cluster::InitialMember>& given = context_.options.cluster;
   if (has_shard || Forming::is_done(context_.origin)) {
     OSTRAKA_TRY(open_shard());
-  } else if (!given.empty() && cluster_of(given) != context_.identity.cluster) {
+  } else if (!given.empty() && cluster::cluster_of(given) != context_.identity.cluster) {
     return base::fail(base::ErrorCode::identity_mismatch,
                       "--cluster is another list than the one that this directory was made with, "
                       "and its cluster has not begun, so that it holds no data: give that list, or "
@@ -245,7 +246,7 @@ base::Status Node::Impl::open_transport() {
   context_.parts.transport = peer::make_transport(environment.executor, environment.to_peers(),
                                                   transport, context_.prng.next());
   OSTRAKA_TRY(context_.parts.transport->start("", serving_));
-  context_.parts.transport->set_members(all_members(context_.origin.members));
+  context_.parts.transport->set_members(cluster::all_members(context_.origin.members));
   return {};
 }
 
@@ -308,8 +309,8 @@ void Node::Impl::watch_keys() {
           },
       .database = database});
   context_.options.state.watcher = parts.key_news.get();
-  parts.checksums =
-      std::make_unique<LocalChecksums>(context_.environment.executor, context_.options.consistency);
+  parts.checksums = std::make_unique<cluster::LocalChecksums>(context_.environment.executor,
+                                                              context_.options.consistency);
   context_.options.state.checksums = parts.checksums.get();
 }
 
@@ -369,16 +370,16 @@ void Node::Impl::build_parts() {
       .seed = context_.options.seed,
       .cluster = context_.identity.cluster});
   parts.store->set_sessions(parts.router());
-  parts.admin =
-      std::make_unique<Admin>(Admin::Parts{.executor = executor,
-                                           .store = *parts.store,
-                                           .transport = *parts.transport,
-                                           .shard = kShard,
-                                           .self = context_.identity.node,
-                                           .cluster = context_.identity.cluster,
-                                           .engine = *context_.engine,
-                                           .origin = context_.origin},
-                              [this] { return local_status_json(reporting_.node_facts()); });
+  parts.admin = std::make_unique<cluster::Admin>(
+      cluster::Admin::Parts{.executor = executor,
+                            .store = *parts.store,
+                            .transport = *parts.transport,
+                            .shard = kShard,
+                            .self = context_.identity.node,
+                            .cluster = context_.identity.cluster,
+                            .engine = *context_.engine,
+                            .origin = context_.origin},
+      [this] { return admin::local_status_json(reporting_.node_facts()); });
   open_frames();
   count_keys();
 }
@@ -393,17 +394,17 @@ void Node::Impl::open_frames() {
       std::make_unique<ChannelFrames>(executor, *parts.transport, parts.channels, has_collections);
   parts.copy_frames = std::make_unique<CopyFrames>(executor, *parts.transport, parts.tracking,
                                                    has_collections, context_.prng.next());
-  parts.checks = std::make_unique<ConsistencyChecks>(
-      ConsistencyChecks::Parts{.executor = executor,
-                               .store = *parts.store,
-                               .admin = *parts.admin,
-                               .reports = parts.distribution->reports(),
-                               .checksums = *parts.checksums,
-                               .log = context_.environment.log,
-                               .listener = context_.listener,
-                               .self = context_.identity.node,
-                               .seed = context_.options.seed,
-                               .options = context_.options.consistency});
+  parts.checks = std::make_unique<cluster::ConsistencyChecks>(cluster::ConsistencyChecks::Parts{
+      .executor = executor,
+      .store = *parts.store,
+      .admin = *parts.admin,
+      .reports = parts.distribution->reports(),
+      .checksums = *parts.checksums,
+      .log = context_.environment.log,
+      .on_checked = std::bind_front(&NodeListener::on_consistency_check, &context_.listener),
+      .self = context_.identity.node,
+      .seed = context_.options.seed,
+      .options = context_.options.consistency});
 }
 
 void Node::Impl::count_keys() {
@@ -424,19 +425,19 @@ void Node::Impl::count_keys() {
 
 void Node::Impl::watch_version() {
   const Options& options = context_.options;
-  context_.parts.version =
-      std::make_unique<VersionRaise>(VersionRaise::Parts{.executor = context_.environment.executor,
-                                                         .transport = *context_.parts.transport,
-                                                         .log = context_.environment.log,
-                                                         .self = context_.identity.node,
-                                                         .known_here = options.version_known,
-                                                         .begun_with = context_.identity.begun_with,
-                                                         .patience = options.raise_version_after});
+  context_.parts.version = std::make_unique<cluster::VersionRaise>(
+      cluster::VersionRaise::Parts{.executor = context_.environment.executor,
+                                   .transport = *context_.parts.transport,
+                                   .log = context_.environment.log,
+                                   .self = context_.identity.node,
+                                   .known_here = options.version_known,
+                                   .begun_with = context_.identity.begun_with,
+                                   .patience = options.raise_version_after});
 }
 
 base::Status Node::Impl::open_shard() {
   context_.options.state.version_known = context_.options.version_known;
-  const Origin& origin = context_.origin;
+  const cluster::Origin& origin = context_.origin;
   OSTRAKA_TRY(context_.parts.store->open_shard(
       kShard,
       origin.joined ? nullptr : std::make_shared<const model::Configuration>(origin.members),
@@ -454,14 +455,15 @@ base::Status Node::Impl::check_membership() {
     return {};  // joined and not told yet
   }
   if (!options.cluster.empty()) {
-    if (const std::string why = contradiction(options.cluster, context_.identity.cluster, *stored);
+    if (const std::string why =
+            cluster::contradiction(options.cluster, context_.identity.cluster, *stored);
         !why.empty()) {
       return base::fail(base::ErrorCode::identity_mismatch, why);
     }
   }
   if (const model::Member* const self = context_.own_entry(); self == nullptr) {
     context_.log(LogLevel::warning, "this node is no member of its cluster any more");
-  } else if (is_wildcard(self->peer_address) && context_.claimed_address().empty()) {
+  } else if (cluster::is_wildcard(self->peer_address) && context_.claimed_address().empty()) {
     context_.log(LogLevel::warning,
                  fmt::format("this node's address is {}: no other machine can join until it is "
                              "restarted with --advertise HOST:PORT",
@@ -473,7 +475,7 @@ base::Status Node::Impl::check_membership() {
 // What the directory tells the other nodes' clients, when it listens everywhere: the host where its
 // peers reach it.
 std::string Node::Impl::reached_at(const std::string& listens) const {
-  if (!is_wildcard(listens)) {
+  if (!cluster::is_wildcard(listens)) {
     return listens;
   }
   const model::Member* const self = context_.own_entry();
@@ -544,7 +546,13 @@ base::Status Node::Impl::open_front_ends() {
   parts.http = std::make_unique<gateway::http::Server>(
       environment.executor, environment.network,
       gateway::http::ServerOptions{.memory = &parts.redis->memory()});
-  add_routes(*parts.http, context_, reporting_);
+  admin::add_routes(*parts.http, {.admin = *parts.admin,
+                                  .checks = *parts.checks,
+                                  .store = *parts.store,
+                                  .leaderless = parts.distribution->leaderless(),
+                                  .status = reporting_,
+                                  .password = options.redis.password,
+                                  .alive = context_.alive()});
   OSTRAKA_TRY(listen_for_clients(*parts.http, options.http_listen, options.http_tls_listen,
                                  context_.http_tls));
   context_.serving = true;

@@ -1,6 +1,6 @@
 #include "node/internal/peer_watch.h"
 
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 
 #include <fmt/format.h>
 

@@ -1,10 +1,10 @@
 #include "node/internal/reporting.h"
 
+#include "admin/status/leaderless_metrics.h"
 #include "base/hash.h"
-#include "node/cluster.h"
-#include "node/internal/appointed_shards.h"
+#include "cluster/directory/primary_backup_shards.h"
+#include "cluster/membership/members.h"
 #include "node/internal/home_dump.h"
-#include "node/internal/leaderless_metrics.h"
 #include "node/internal/peer_watch.h"
 
 #include <fmt/format.h>
@@ -24,7 +24,7 @@ std::string hexadecimal(std::uint64_t a, std::uint64_t b) {
 
 // The answers of all members, until the last has come.
 struct Gathering {
-  std::vector<NodeAnswer> answers;
+  std::vector<admin::NodeAnswer> answers;
   std::size_t missing = 0;
   std::string leader;
   std::string waiting_for;
@@ -32,7 +32,7 @@ struct Gathering {
 
   void one_less() {
     if (--missing == 0) {
-      on_done(cluster_status_json(leader, answers, waiting_for));
+      on_done(admin::cluster_status_json(leader, answers, waiting_for));
     }
   }
 };
@@ -47,10 +47,10 @@ gateway::resp::ServerFacts Reporting::facts() {
   facts.node_name = node_.origin.name;
   facts.run_id = hexadecimal(node_.identity.incarnation.value(), node_.options.seed);
   if (replica != nullptr) {
-    facts.role = role_text(replica->status());
+    facts.role = admin::role_text(replica->status());
     facts.leader_name = node_.parts.admin->name_of(replica->leader());
     const model::Configuration& now = replica->protocol().configuration();
-    facts.nodes = static_cast<std::uint32_t>(all_members(now).size());
+    facts.nodes = static_cast<std::uint32_t>(cluster::all_members(now).size());
     facts.expired_keys = expired_keys();
     facts.acknowledging_replicas = static_cast<std::uint32_t>(now.voters.size() / 2);
   }
@@ -96,10 +96,10 @@ bool Reporting::is_catching_up() {
   // A joining node knows the leader while its log is still empty. It has caught up when it has
   // applied its own admission.
   const std::shared_ptr<const model::Configuration> applied = home->state_machine().configuration();
-  const bool is_admitted =
-      applied == nullptr
-          ? !home->applied().is_none()
-          : std::ranges::count(all_members(*applied), node_.identity.node, &model::Member::id) > 0;
+  const bool is_admitted = applied == nullptr
+                               ? !home->applied().is_none()
+                               : std::ranges::count(cluster::all_members(*applied),
+                                                    node_.identity.node, &model::Member::id) > 0;
   has_caught_up_ = !home->leader().is_none() && home->applied() >= end_at_start_ && is_admitted;
   return !has_caught_up_;
 }
@@ -153,9 +153,9 @@ base::Result<std::unique_ptr<gateway::resp::DumpRequest>> Reporting::ask_for_dum
   return ask_for_home_dump(node_);
 }
 
-NodeFacts Reporting::node_facts() const {
+admin::NodeFacts Reporting::node_facts() const {
   const Machinery& parts = node_.parts;
-  NodeFacts facts;
+  admin::NodeFacts facts;
   facts.name = node_.origin.name;
   facts.id = node_.identity.node;
   facts.version = node_.options.version;
@@ -212,21 +212,23 @@ std::string Reporting::whom_it_waits_for() const {
 }
 
 void Reporting::append_metrics(base::MetricsText& out) const {
-  NodeFacts facts = node_facts();
+  admin::NodeFacts facts = node_facts();
   if (facts.replica.has_value()) {
-    CopyCounts& counts = facts.counts.emplace(node_.closed_copies);
+    admin::CopyCounts& counts = facts.counts.emplace(node_.closed_copies);
     for (const model::ShardId shard : node_.parts.store->shards()) {
       counts.add(*node_.parts.store->find(shard));
     }
     const placement::Overview overview = node_.parts.distribution->overview();
     facts.shards.without_leader = overview.without_leader;
     facts.shards.under_replicated = overview.under_replicated;
-    facts.shards.short_of_backups = short_of_backups(node_.parts.router()->map().directory());
+    facts.shards.short_of_backups =
+        cluster::short_of_backups(node_.parts.router()->map().directory());
     facts.shards.lost_writes = node_.parts.distribution->lost_writes();
   }
-  add_metrics(facts, out);
+  admin::add_metrics(facts, out);
   if (Distribution* const distribution = node_.parts.distribution.get()) {
-    add_leaderless_metrics(distribution->leaderless().status(), distribution->router().map(), out);
+    admin::add_leaderless_metrics(distribution->leaderless().status(), distribution->router().map(),
+                                  out);
   }
   if (node_.parts.checks != nullptr) {
     node_.parts.checks->append_metrics(out);
@@ -237,14 +239,14 @@ void Reporting::append_metrics(base::MetricsText& out) const {
 void Reporting::cluster_status(std::move_only_function<void(std::string)> on_done) {
   auto gathering = std::make_shared<Gathering>();
   gathering->on_done = std::move(on_done);
-  const NodeFacts own = node_facts();
+  const admin::NodeFacts own = node_facts();
   gathering->leader = own.leader_name;
   gathering->waiting_for = own.waiting_for;
-  Admin* admin = node_.parts.admin.get();
+  cluster::Admin* admin = node_.parts.admin.get();
   const model::Configuration* configuration = admin == nullptr ? nullptr : admin->configuration();
   const model::Configuration& now =
       configuration == nullptr ? node_.origin.members : *configuration;
-  for (const model::Member& member : all_members(now)) {
+  for (const model::Member& member : cluster::all_members(now)) {
     const bool learner =
         std::ranges::find(now.learners, member.id, &model::Member::id) != now.learners.end();
     gathering->answers.push_back({.member = member, .learner = learner, .json = {}});
@@ -252,7 +254,7 @@ void Reporting::cluster_status(std::move_only_function<void(std::string)> on_don
   gathering->missing = gathering->answers.size() + 1;
   for (std::size_t i = 0; i < gathering->answers.size(); ++i) {
     if (gathering->answers[i].member.id == node_.identity.node) {
-      gathering->answers[i].json = local_status_json(own);
+      gathering->answers[i].json = admin::local_status_json(own);
       gathering->one_less();
       continue;
     }

@@ -4,11 +4,12 @@
 // Threads: one reactor.
 #pragma once
 
+#include "admin/http_routes.h"
+#include "admin/status/node_status.h"
 #include "base/metrics_text.h"
 #include "gateway/resp/server_info.h"
 #include "node/internal/forming.h"
 #include "node/internal/node_context.h"
-#include "node/internal/node_status.h"
 #include "node/internal/written_shards.h"
 
 #include <functional>
@@ -19,7 +20,7 @@
 
 namespace ostraka::node {
 
-class Reporting final : public gateway::resp::ServerInfo {
+class Reporting final : public gateway::resp::ServerInfo, public admin::StatusSource {
  public:
   Reporting(NodeContext& node, const Forming& forming) : node_(node), forming_(forming) {}
 
@@ -40,10 +41,12 @@ class Reporting final : public gateway::resp::ServerInfo {
   [[nodiscard]] base::Result<std::unique_ptr<gateway::resp::DumpRequest>> ask_for_dump() override;
 
   // Without what only the metrics tell: that takes a closer look at every shard.
-  [[nodiscard]] NodeFacts node_facts() const;
-  void append_metrics(base::MetricsText& out) const;
-  // Asks every member for its own status and puts the answers together.
-  void cluster_status(std::move_only_function<void(std::string)> on_done);
+  [[nodiscard]] admin::NodeFacts node_facts() const;
+
+  // admin::StatusSource
+  [[nodiscard]] bool is_ready() const override { return node_.is_ready(); }
+  void append_metrics(base::MetricsText& out) const override;
+  void cluster_status(std::move_only_function<void(std::string)> on_done) override;
 
  private:
   [[nodiscard]] std::string whom_it_waits_for() const;

@@ -1,6 +1,6 @@
 #include "node/internal/serving.h"
 
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 #include "replica/membership_target.h"
 
 #include <fmt/format.h>
@@ -34,7 +34,7 @@ const char* text_of(protocol::Role role) {
 
 // Identifiers are never used again. A node that joins also applies memberships from before its own.
 bool is_removed_by(const model::Configuration& committed, model::NodeId node) {
-  const std::vector<model::Member> members = all_members(committed);
+  const std::vector<model::Member> members = cluster::all_members(committed);
   return node < replica::next_node_id(committed) &&
          std::ranges::find(members, node, &model::Member::id) == members.end();
 }
@@ -271,7 +271,7 @@ void Serving::look_for_leader(const replica::Replica& replica) {
 // it says is true.
 std::string Serving::own_address_found() const {
   const std::string claimed = node_.claimed_address();
-  const bool alone = all_members(node_.members()).size() == 1;
+  const bool alone = cluster::all_members(node_.members()).size() == 1;
   return alone || greeting_.reached_at() == claimed ? claimed : std::string();
 }
 

@@ -4,8 +4,8 @@
 // Threads: one reactor.
 #pragma once
 
+#include "cluster/membership/clock_skew_report.h"
 #include "node/internal/address_change.h"
-#include "node/internal/clock_report.h"
 #include "node/internal/copy_watch.h"
 #include "node/internal/greeting.h"
 #include "node/internal/node_context.h"
@@ -64,7 +64,7 @@ class Serving final : public peer::TransportHandler, public store::StoreListener
   Greeting greeting_;
   AddressChange address_change_;
   std::unique_ptr<port::Timer> housekeeping_;
-  ClockReport clock_report_;
+  cluster::ClockReport clock_report_;
   CopyWatch copy_watch_;
   base::Instant leaderless_since_;
   bool had_leader_ = false;  // at the last change of role

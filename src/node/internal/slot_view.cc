@@ -1,8 +1,8 @@
 #include "node/internal/slot_view.h"
 
+#include "cluster/membership/wildcard_address.h"
 #include "codec/position.h"
 #include "model/replication_descriptor.h"
-#include "node/internal/wildcard_address.h"
 #include "port/address.h"
 
 #include <fmt/format.h>
@@ -80,7 +80,7 @@ void SlotView::make() const {
     }
     places.emplace(node, map_.nodes.size());
     map_.nodes.push_back({.id = identifier_of(node),
-                          .host = is_wildcard(address) ? std::string() : where.host,
+                          .host = cluster::is_wildcard(address) ? std::string() : where.host,
                           .port = where.port,
                           .is_reachable = parts_.reports.is_connected(node)});
   }

@@ -4,9 +4,9 @@
 // Made anew when the directory, a leader or a connection has changed since. Threads: one reactor.
 #pragma once
 
+#include "cluster/reports/shard_reports.h"
 #include "gateway/resp/cluster_view.h"
 #include "model/directory.h"
-#include "node/internal/shard_reports.h"
 #include "router/cluster_router.h"
 #include "store/store.h"
 
@@ -28,7 +28,7 @@ class SlotView final : public gateway::resp::ClusterView {
  public:
   struct Parts {
     const router::ClusterRouter& router;
-    const ShardReports& reports;
+    const cluster::ShardReports& reports;
     const store::Store& store;
     model::NodeId self;
     std::string keyspace;  // its name

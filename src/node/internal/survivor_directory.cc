@@ -1,11 +1,11 @@
 #include "node/internal/survivor_directory.h"
 
+#include "cluster/directory/directory_access.h"
 #include "codec/entry.h"
 #include "codec/operation.h"
 #include "leaderless/layout.h"
 #include "leaderless/merkle_tree.h"
 #include "leaderless/owners.h"
-#include "node/internal/directory_access.h"
 
 #include <algorithm>
 #include <optional>
@@ -19,8 +19,8 @@ constexpr std::uint64_t kSkippedShards = 10'000;  // more than the largest new k
 constexpr std::uint32_t kSkippedKeyspaces = 1'000;
 constexpr std::uint64_t kSkippedRingEpochs = 1'000;
 
-base::Result<ReadDirectory> stored_directory(kv::StateMachine& home) {
-  std::optional<ReadDirectory> read = local_directory(home);
+base::Result<cluster::ReadDirectory> stored_directory(kv::StateMachine& home) {
+  std::optional<cluster::ReadDirectory> read = cluster::local_directory(home);
   if (!read.has_value()) {
     return base::fail(base::ErrorCode::corruption, "the directory of keyspaces cannot be read");
   }
@@ -29,7 +29,8 @@ base::Result<ReadDirectory> stored_directory(kv::StateMachine& home) {
 
 // Mirrors DirectoryAccess::change(): a guard on the version, then the records. The version of a key
 // in the home shard is the index of the entry that wrote it.
-base::Status replay_change(base::ByteView command, model::LogIndex index, ReadDirectory& read) {
+base::Status replay_change(base::ByteView command, model::LogIndex index,
+                           cluster::ReadDirectory& read) {
   codec::CommandReader reader(command);
   codec::Operation operation;
   OSTRAKA_ASSIGN(bool has_more, reader.next(operation));
@@ -50,7 +51,7 @@ base::Status replay_change(base::ByteView command, model::LogIndex index, ReadDi
   }
 }
 
-base::Status replay_entry(const port::LogEntry& entry, ReadDirectory& read) {
+base::Status replay_entry(const port::LogEntry& entry, cluster::ReadDirectory& read) {
   codec::EntryReader reader(entry.payload.view());
   OSTRAKA_ASSIGN(const codec::EntryHeader header, reader.header());
   base::ByteView command;
@@ -106,7 +107,7 @@ std::set<model::NodeId> survey_shards(const model::Directory& directory, model::
 
 base::Result<model::Directory> directory_after(kv::StateMachine& home,
                                                const std::vector<port::LogEntry>& unapplied) {
-  OSTRAKA_ASSIGN(ReadDirectory read, stored_directory(home));
+  OSTRAKA_ASSIGN(cluster::ReadDirectory read, stored_directory(home));
   for (const port::LogEntry& entry : unapplied) {
     if (entry.meta.kind == protocol::EntryKind::data) {
       OSTRAKA_TRY(replay_entry(entry, read));
@@ -139,14 +140,14 @@ std::vector<KeyspaceSurvey> survey_keyspaces(const model::Directory& directory,
 }
 
 base::Result<std::string> detach_directory(kv::StateMachine& home) {
-  OSTRAKA_ASSIGN(ReadDirectory read, stored_directory(home));
+  OSTRAKA_ASSIGN(cluster::ReadDirectory read, stored_directory(home));
   if (read.version == 0) {
     return std::string();
   }
   model::Directory& directory = read.directory;
   directory.next_shard = model::ShardId(directory.next_shard.value() + kSkippedShards);
   directory.next_keyspace = model::KeyspaceId(directory.next_keyspace.value() + kSkippedKeyspaces);
-  DirectoryChange change;
+  cluster::DirectoryChange change;
   for (model::KeyspaceRecord& keyspace : directory.keyspaces) {
     if (auto layout = leaderless::decode_layout(keyspace.ring); layout.has_value()) {
       layout->epoch += kSkippedRingEpochs;
@@ -160,7 +161,7 @@ base::Result<std::string> detach_directory(kv::StateMachine& home) {
   for (const model::OrderRecord& order : directory.orders) {
     change.remove(order.id);
   }
-  return change_command(read, change, home.cluster_version());
+  return cluster::change_command(read, change, home.cluster_version());
 }
 
 }  // namespace ostraka::node

@@ -207,7 +207,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
           report == heard.end()
               ? std::min<std::ptrdiff_t>(std::ssize(shard.holders),
                                          map().keyspace(keyspace)->replicas)
-              : std::ranges::count_if(report->second.report.copies, &ReportedCopy::votes);
+              : std::ranges::count_if(report->second.report.copies, &cluster::ReportedCopy::votes);
       fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
     }
     return fewest;
@@ -252,7 +252,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
       }
       ++wait_->unanswered;
       queries_.ask(shard, [this, wait = std::weak_ptr(wait_),
-                           shard](const std::optional<LogProgress>& progress) {
+                           shard](const std::optional<cluster::LogProgress>& progress) {
         if (wait.expired()) {
           return;
         }
@@ -272,7 +272,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
     }
   }
 
-  void take(model::ShardId shard, const LogProgress& progress) {
+  void take(model::ShardId shard, const cluster::LogProgress& progress) {
     const model::ShardRecord* const record = map().shard(shard);
     Written& written = appointed_.at(shard);
     // The log of a later primary says nothing about writes that only its predecessor had.

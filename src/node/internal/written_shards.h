@@ -6,8 +6,8 @@
 #pragma once
 
 #include "gateway/resp/server_info.h"
-#include "node/internal/log_progress.h"
 #include "node/internal/node_context.h"
+#include "node/redis/log_progress_queries.h"
 
 #include <memory>
 

@@ -1,6 +1,6 @@
 #include "sim/internal/swarm/member_operator.h"
 
-#include "node/cluster.h"
+#include "cluster/membership/members.h"
 
 #include <fmt/format.h>
 
@@ -227,7 +227,7 @@ std::string MemberOperator::reconcile() {
   if (applied == nullptr || *applied != home.protocol().configuration() || applied->is_joint()) {
     return "a change of the members has not ended";
   }
-  const std::vector<model::Member> members = node::all_members(*applied);
+  const std::vector<model::Member> members = cluster::all_members(*applied);
   for (const std::string& name : world_.names()) {
     const bool is_member = std::ranges::find(members, name, &model::Member::name) != members.end();
     if (!is_member && leaving_.contains(name)) {

@@ -1,0 +1,35 @@
+ostraka_module(
+  NAME admin
+  LAYER 5a
+  SOURCES
+    api/database_requests.cc
+    api/history_requests.cc
+    api/keyspace_requests.cc
+    api/shard_requests.cc
+    http_routes.cc
+    status/leaderless_metrics.cc
+    status/node_status.cc
+    status/replica_counters.cc
+    status/restore_status.cc
+    views/keyspace_view.cc
+    views/node_view.cc
+    views/replication_guarantees.cc
+  HEADERS
+    api/history_requests.h
+    api/keyspace_requests.h
+    http_routes.h
+    status/leaderless_metrics.h
+    status/node_status.h
+    status/replica_counters.h
+    views/node_view.h
+  INTERNAL_HEADERS
+    status/restore_status.h
+    views/keyspace_view.h
+    views/replication_guarantees.h
+  TESTS
+    status/node_status_test.cc
+    views/replication_guarantees_test.cc
+  DEPS base cluster codec gateway/http gateway/memory gateway/resp leaderless model peer placement
+       port replica router store
+  EXTERNAL fmt::fmt
+  PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -1,0 +1,163 @@
+// What operators ask about where databases 0 to 15 lie. An order only changes the directory: the
+// mover does the rest.
+#include "admin/api/keyspace_requests.h"
+#include "admin/views/keyspace_view.h"
+#include "cluster/json_text.h"
+#include "cluster/migration/migration_run.h"
+#include "codec/gate.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using model::CutPhase;
+
+std::unexpected<base::Error> wrong_order(std::string text) {
+  return base::fail(base::ErrorCode::invalid_argument, std::move(text));
+}
+
+// Of a database that has a record, and is to lie as `wanted` says. The same order again is none.
+base::Status turn_to(const std::string& wanted, model::KeyspaceRecord& record) {
+  const bool wants_home = wanted == "whole";
+  if (!wants_home && wanted != text_of(record.partition)) {
+    return wrong_order(fmt::format(
+        "database {} is cut by {}: make it whole first, then it can be cut in another way",
+        record.database, text_of(record.partition)));
+  }
+  const bool is_taken_back =
+      codec::decode_progress(record.progress).value_or(codec::MoveProgress()).is_taken_back;
+  if (wants_home == (cluster::goes_home(record.phase) != is_taken_back)) {
+    return {};
+  }
+  if (cluster::is_switching(record.phase)) {
+    return base::fail(base::ErrorCode::busy,
+                      fmt::format("database {} is being switched over, which is not taken back: "
+                                  "ask again when that is done",
+                                  record.database));
+  }
+  const bool begins = record.phase == CutPhase::serving;
+  record.phase = begins ? CutPhase::emptying : record.phase;
+  record.progress = codec::encode_progress({.is_taken_back = !begins && !is_taken_back});
+  return {};
+}
+
+// As `keyspace create` would get it.
+base::Result<cluster::KeyspaceDefinition> definition_for(Json order, std::uint32_t database,
+                                                         std::size_t nodes) {
+  order["name"] =
+      order.contains("new_name") ? order["new_name"] : Json(fmt::format("db{}", database));
+  order.erase("new_name");
+  order["database"] = router::kWholeDatabases;
+  OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
+                 cluster::parse_keyspace(cluster::to_text(order), nodes));
+  if (definition.record.replication.kind != model::ReplicationKind::consensus) {
+    return wrong_order(
+        "databases 0 to 15 keep consensus when they are cut: for another 'replication' create a "
+        "keyspace");
+  }
+  definition.record.database = database;
+  definition.record.phase = CutPhase::filling;
+  definition.record.progress = codec::encode_progress({});
+  return definition;
+}
+
+}  // namespace
+
+std::optional<std::uint32_t> first_database_named(const model::Directory& directory,
+                                                  const std::string& name) {
+  const auto named = std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name);
+  for (std::uint32_t number = 0; number < router::kWholeDatabases; ++number) {
+    if (named == directory.keyspaces.end() ? name == std::to_string(number)
+                                           : named->database == number) {
+      return number;
+    }
+  }
+  return std::nullopt;
+}
+
+void KeyspaceRequests::place(const std::string& body, std::uint32_t database,
+                             cluster::ReadDirectory now, OnReply on_reply) {
+  cluster::DirectoryChange change;
+  base::Result<std::string> answer = order_place(body, database, now.directory, change);
+  if (!answer.has_value() || change.empty()) {
+    on_reply(std::move(answer));
+  } else {
+    write(change, now, *std::move(answer), std::move(on_reply));
+  }
+}
+
+base::Result<std::string> KeyspaceRequests::order_place(const std::string& body,
+                                                        std::uint32_t database,
+                                                        model::Directory& directory,
+                                                        cluster::DirectoryChange& change) const {
+  const Json order = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+  const Json partition = order.value("partition", Json());
+  if (partition != "range" && partition != "slots" && partition != "whole") {
+    return wrong_order("'partition' must be 'range', 'slots' or 'whole'");
+  }
+  if (order.contains("database")) {
+    return wrong_order("'database' of a keyspace cannot change: clients use it");
+  }
+  if (partition == "whole" && order.size() > 2) {
+    return wrong_order("a whole database lies on every node: nothing else can be said with it");
+  }
+  const auto found =
+      std::ranges::find(directory.keyspaces, database, &model::KeyspaceRecord::database);
+  if (found == directory.keyspaces.end()) {
+    return partition == "whole" ? cluster::to_text(view_of_whole(database))
+                                : order_cut(body, database, directory, change);
+  }
+  model::KeyspaceRecord record = *found;
+  OSTRAKA_TRY(turn_to(partition.get<std::string>(), record));
+  if (order.size() > 2 && record.phase != CutPhase::filling &&
+      record.phase != CutPhase::taking_over) {
+    return wrong_order(fmt::format(
+        "database {} is cut already: change the rest without naming 'partition'", database));
+  }
+  if (record != *found) {
+    change.put(record);
+  }
+  return cluster::to_text(definition_of(record));
+}
+
+base::Result<std::string> KeyspaceRequests::order_cut(const std::string& body,
+                                                      std::uint32_t database,
+                                                      model::Directory& directory,
+                                                      cluster::DirectoryChange& change) const {
+  replica::Replica& home = *parts_.store.find(model::kHomeShard);
+  if (home.cluster_version() < model::kClusterVersionCutting) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "databases 0 to 15 are cut from cluster version 3 on: every node must run a "
+                      "program that knows it, see --raise-version-after");
+  }
+  OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
+                 definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
+                                parts_.store.members().size()));
+  OSTRAKA_TRY(fit_to_version(definition.record, /*is_new=*/true));
+  if (definition.record.history_ms == 0) {
+    definition.record.history_ms = static_cast<std::uint64_t>(home.state_machine().history_ms());
+  }
+  const std::string& name = definition.record.name;
+  if (std::ranges::find(directory.keyspaces, name, &model::KeyspaceRecord::name) !=
+      directory.keyspaces.end()) {
+    return base::fail(
+        base::ErrorCode::already_exists,
+        fmt::format("a keyspace is named '{}' already: give another name with --as", name));
+  }
+  OSTRAKA_ASSIGN(
+      const auto founders,
+      parts_.controller.choose_founders(directory, definition.record, definition.cuts.size() + 1));
+  const cluster::NewKeyspace added = cluster::add_keyspace(directory, definition, founders);
+  change.put(added.record);
+  for (const model::ShardRecord& shard : added.shards) {
+    change.put(shard);
+  }
+  return cluster::to_text(definition_of(added.record));
+}
+
+}  // namespace ostraka::admin

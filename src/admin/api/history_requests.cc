@@ -1,0 +1,229 @@
+#include "admin/api/history_requests.h"
+
+#include "cluster/directory/keyspace_definition.h"
+#include "cluster/json_text.h"
+#include "codec/operation.h"
+#include "codec/past.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// A new keyspace may have waited five seconds for its leaders, and all has ten.
+constexpr base::Duration kInForceLimit = base::Duration::seconds(3);
+constexpr base::Duration kShowLimit = base::Duration::seconds(1);
+constexpr base::Duration kAskShardAgain = base::Duration::milliseconds(20);
+constexpr model::KeyspaceId kOfHomeShard{1};
+
+// Of "0" to "15".
+std::optional<std::uint32_t> whole_database_named(const Json& name) {
+  for (std::uint32_t number = 0; number < router::kWholeDatabases; ++number) {
+    if (name == std::to_string(number)) {
+      return number;
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+struct HistoryRequests::Request {
+  std::string what;
+  std::string body;
+  Json fields;
+  OnReply on_reply;
+
+  [[nodiscard]] bool changes() const { return what != "keyspace/show"; }
+  [[nodiscard]] bool sets_history() const { return changes() && fields.contains("history_ms"); }
+};
+
+struct HistoryRequests::Survey {
+  Json answer;
+  OnReply on_reply;
+  base::Instant deadline;
+  model::KeyspaceId keyspace = {};
+  std::string position = {};
+  std::int64_t since_ms = 0;
+
+  [[nodiscard]] std::int64_t policy_ms() const {
+    return answer.value("history_ms", std::int64_t{0});
+  }
+  void end(bool is_in_force) {
+    answer["history_in_force"] = is_in_force;
+    answer["history_since_ms"] = is_in_force && policy_ms() != 0 ? Json(since_ms) : Json();
+    on_reply(cluster::to_text(answer));
+  }
+};
+
+HistoryRequests::HistoryRequests(const Parts& parts)
+    : parts_(parts),
+      caller_(parts.executor, parts.router),
+      timer_(parts.executor.make_timer([this] {
+        for (const std::shared_ptr<Survey>& survey : std::exchange(pausing_, {})) {
+          go_on(survey);
+        }
+      })) {}
+
+void HistoryRequests::handle(const std::string& what, const std::string& body, OnReply on_reply) {
+  const bool is_of_one =
+      what == "keyspace/create" || what == "keyspace/alter" || what == "keyspace/show";
+  Json fields = is_of_one ? Json::parse(body, nullptr, /*allow_exceptions=*/false) : Json();
+  if (!fields.is_object()) {
+    parts_.others.handle(what, body, std::move(on_reply));
+    return;
+  }
+  Request request{what, body, std::move(fields), std::move(on_reply)};
+  if (const base::Status known = check_version(request); !known.has_value()) {
+    request.on_reply(std::unexpected(known.error()));
+    return;
+  }
+  const bool is_of_history_alone =
+      !request.changes() || (request.sets_history() && request.fields.size() == 2);
+  if (what == "keyspace/create" || !is_of_history_alone ||
+      !whole_database_named(request.fields["name"]).has_value()) {
+    pass_on(std::move(request));
+    return;
+  }
+  parts_.directory.read([this, alive = std::weak_ptr<bool>(alive_), asked = std::move(request)](
+                            const base::Result<cluster::ReadDirectory>& now) mutable {
+    if (!now.has_value()) {
+      asked.on_reply(std::unexpected(now.error()));
+    } else if (!alive.expired()) {
+      take(std::move(asked), now->directory);
+    }
+  });
+}
+
+// Older members could read neither the record nor the entry.
+base::Status HistoryRequests::check_version(const Request& request) const {
+  if (!request.sets_history() ||
+      parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionPast) {
+    return {};
+  }
+  return base::fail(base::ErrorCode::unsupported,
+                    "history is kept from cluster version 3 on: every node must run a program "
+                    "that knows it, see --raise-version-after");
+}
+
+void HistoryRequests::take(Request request, const model::Directory& directory) {
+  const Json& name = request.fields["name"];
+  const bool is_cut =
+      std::ranges::any_of(directory.keyspaces, [&name](const model::KeyspaceRecord& keyspace) {
+        return name == keyspace.name || name == std::to_string(keyspace.database);
+      });
+  if (is_cut) {
+    pass_on(std::move(request));
+  } else {
+    answer_of_home(std::move(request));
+  }
+}
+
+void HistoryRequests::pass_on(Request request) {
+  parts_.others.handle(
+      request.what, request.body,
+      [this, alive = std::weak_ptr<bool>(alive_), is_named = request.sets_history(),
+       done = std::move(request.on_reply)](base::Result<std::string> text) mutable {
+        Json answer =
+            text.has_value() ? Json::parse(*text, nullptr, /*allow_exceptions=*/false) : Json();
+        if (alive.expired() || !answer.is_object() || !answer.contains("history_ms") ||
+            (!is_named && answer["history_ms"] == 0)) {
+          done(std::move(text));
+          return;
+        }
+        go_on(std::make_shared<Survey>(
+            Survey{.answer = std::move(answer),
+                   .on_reply = std::move(done),
+                   .deadline = parts_.executor.now() + (is_named ? kInForceLimit : kShowLimit)}));
+      });
+}
+
+void HistoryRequests::answer_of_home(Request request) {
+  const kv::StateMachine& home = parts_.store.find(model::kHomeShard)->state_machine();
+  const base::Result<std::uint64_t> policy_ms = cluster::history_in(
+      request.changes() ? request.body : "{}", static_cast<std::uint64_t>(home.history_ms()));
+  if (!policy_ms.has_value()) {
+    request.on_reply(std::unexpected(policy_ms.error()));
+    return;
+  }
+  const Json& name = request.fields["name"];
+  const auto survey = std::make_shared<Survey>(
+      Survey{.answer = {{"name", name},
+                        {"database", whole_database_named(name).value_or(0)},
+                        {"partition", "whole"},
+                        {"history_ms", *policy_ms}},
+             .on_reply = std::move(request.on_reply),
+             .deadline = parts_.executor.now() + kInForceLimit,
+             .keyspace = kOfHomeShard});
+  if (!request.changes()) {
+    if (*policy_ms == 0) {
+      survey->end(true);  // also where the cluster version knows no such question
+    } else {
+      go_on(survey);
+    }
+    return;
+  }
+  codec::CommandBuilder command;
+  command.add({.code = codec::OpCode::keep_past,
+               .keyspace = kOfHomeShard,
+               .flags = codec::kPastPolicy,
+               .number = survey->policy_ms()});
+  caller_.ask(std::move(command), survey->deadline,
+              [this, survey](const base::Result<std::string>& results) {
+                if (results.has_value()) {
+                  on_status(survey, results);
+                } else {
+                  survey->on_reply(results);  // nobody would try again
+                }
+              });
+}
+
+void HistoryRequests::go_on(const std::shared_ptr<Survey>& survey) {
+  if (survey->keyspace.is_none()) {  // the router hears of a new one a little later
+    const auto database = parts_.router.database(survey->answer.value("database", 0U));
+    survey->keyspace = database.value_or(router::Database()).keyspace;
+  }
+  if (survey->keyspace.is_none()) {
+    on_status(survey, base::fail(base::ErrorCode::not_found));
+    return;
+  }
+  codec::CommandBuilder command;
+  command.add(
+      {.code = codec::OpCode::past_status, .keyspace = survey->keyspace, .key = survey->position});
+  caller_.ask(
+      std::move(command), survey->deadline,
+      [this, survey](const base::Result<std::string>& results) { on_status(survey, results); });
+}
+
+void HistoryRequests::on_status(const std::shared_ptr<Survey>& survey,
+                                const base::Result<std::string>& results) {
+  const std::optional<codec::PastStatus> status =
+      results.has_value() ? codec::read_past_status(*results) : std::nullopt;
+  const bool has_it = status.has_value() && status->policy_ms == survey->policy_ms();
+  if (has_it) {
+    // A shard that is idle still has what its next write will drop.
+    const std::int64_t oldest_ms =
+        parts_.router.log_time_now().as_milliseconds() - status->policy_ms;
+    survey->since_ms =
+        std::max({survey->since_ms, status->since / codec::kMomentsPerMs, oldest_ms});
+    survey->position = status->upper;
+  }
+  const base::Instant now = parts_.executor.now();
+  if (has_it && survey->position.empty()) {
+    survey->end(true);
+  } else if (now >= survey->deadline) {
+    survey->end(false);
+  } else if (has_it) {
+    go_on(survey);
+  } else {
+    pausing_.push_back(survey);
+    if (pausing_.size() == 1) {
+      timer_->arm(now + kAskShardAgain);
+    }
+  }
+}
+
+}  // namespace ostraka::admin

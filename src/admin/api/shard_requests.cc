@@ -1,0 +1,306 @@
+// The requests about single shards.
+#include "admin/api/keyspace_requests.h"
+#include "admin/views/keyspace_view.h"
+#include "cluster/directory/definition_fields.h"
+#include "cluster/directory/key_text.h"
+#include "cluster/directory/primary_backup_shards.h"
+#include "cluster/json_fields.h"
+#include "cluster/json_text.h"
+#include "cluster/migration/migration_manager.h"
+#include "codec/position.h"
+#include "model/replication_descriptor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+}  // namespace
+
+std::string KeyspaceRequests::doing(model::ShardId shard, const model::Directory& directory) const {
+  if (std::string merge = parts_.merger.doing(shard); !merge.empty()) {
+    return merge;
+  }
+  std::string text = parts_.orders.text_of(directory, shard);
+  if (const cluster::HeardShard* heard = parts_.reports.lately(shard);
+      heard != nullptr && text.empty()) {
+    for (const cluster::ReportedCopy& copy : heard->report.copies) {
+      if (!copy.votes) {
+        text += (text.empty() ? "copied to " : ",") + name_of(copy.node);
+      }
+    }
+  }
+  return text;
+}
+
+void KeyspaceRequests::list_shards(const std::string& /*body*/, cluster::ReadDirectory now,
+                                   OnReply on_reply) {
+  Json list = Json::array();
+  for (const model::ShardRecord& shard : now.directory.shards) {
+    if (shard.expected && !list.empty()) {  // its parent stands before it
+      list.back()["doing"] = fmt::format("split, gives {}", shard.id.value());
+    }
+    if (shard.expected || shard.merged) {
+      continue;
+    }
+    const auto keyspace = std::ranges::find(now.directory.keyspaces, shard.bounds.keyspace,
+                                            &model::KeyspaceRecord::id);
+    const cluster::HeardShard* heard = parts_.reports.lately(shard.id);
+    const bool is_heard = heard != nullptr;
+    const cluster::NodeReport* leader = is_heard ? parts_.nodes.of(heard->leader) : nullptr;
+    const bool is_hot = leader != nullptr && leader->hot_keys.contains(shard.id);
+    Json copies = Json::array();
+    for (const model::Holder& holder : shard.holders) {
+      copies.push_back(name_of(holder.node));
+    }
+    list.push_back(
+        {{"id", shard.id.value()},
+         {"keyspace", keyspace == now.directory.keyspaces.end() ? "" : keyspace->name},
+         {"range", cluster::range_text(shard.bounds)},
+         {"epoch", shard.bounds.epoch.value()},
+         {"leader", is_heard ? Json(name_of(heard->leader)) : Json()},
+         {"copies", std::move(copies)},
+         {"operations", is_heard ? Json(heard->report.operations) : Json()},
+         {"bytes", is_heard ? Json(heard->report.bytes) : Json()},
+         {"hot_key", is_hot ? Json(cluster::printable(leader->hot_keys.at(shard.id))) : Json()},
+         {"pinned", cluster::ShardOrders::is_pinned(now.directory, shard.id)},
+         {"doing", doing(shard.id, now.directory)}});
+    if (std::string failure = cluster::ShardOrders::failure_of(now.directory, shard.id);
+        !failure.empty()) {
+      list.back()["failure"] = std::move(failure);
+    }
+    cluster::add_appointment(
+        shard, [this](model::NodeId node) { return name_of(node); }, list.back());
+  }
+  on_reply(cluster::to_text(Json{{"shards", std::move(list)}}));
+}
+
+// {"shard":ID, "at":KEY or slot}: where its load is halved when nothing is said.
+void KeyspaceRequests::split(const std::string& body, cluster::ReadDirectory now,
+                             OnReply on_reply) {
+  const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+  const auto refuse = [&on_reply](base::ErrorCode code, std::string text) {
+    on_reply(base::fail(code, std::move(text)));
+  };
+  const auto id = json.is_object() ? json.find("shard") : json.end();
+  if (!json.is_object() || id == json.end() || !id->is_number_unsigned()) {
+    refuse(base::ErrorCode::invalid_argument, "'shard' must be the number of a shard");
+    return;
+  }
+  const auto parent = std::ranges::find(
+      now.directory.shards, model::ShardId(id->get<std::uint64_t>()), &model::ShardRecord::id);
+  if (parent == now.directory.shards.end() || parent->expected || parent->merged) {
+    refuse(base::ErrorCode::not_found, fmt::format("there is no shard {}", id->dump()));
+    return;
+  }
+  if (parent->appointment) {
+    on_reply(cluster::not_for_appointed(parent->id, "split"));
+    return;
+  }
+  std::string position;
+  if (const auto at = json.find("at"); at == json.end()) {
+    const auto heard = parts_.reports.heard().find(parent->id);
+    position = heard == parts_.reports.heard().end() ? "" : heard->second.report.split_at;
+  } else if (parent->bounds.partition == model::Partition::slots) {
+    const std::string text = at->is_string() ? at->get<std::string>() : at->dump();
+    std::uint32_t slot = 0;
+    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), slot);
+    position = error == std::errc() && end == text.data() + text.size() ? codec::slot_begin(slot)
+                                                                        : std::string();
+  } else if (parent->bounds.partition == model::Partition::range) {
+    position = cluster::key_from_json(*at).value_or("");
+  }
+  if (position <= parent->bounds.lower || !parent->bounds.holds(position)) {
+    refuse(base::ErrorCode::invalid_argument,
+           fmt::format("'at' must say where: a {} inside {}",
+                       parent->bounds.partition == model::Partition::slots ? "slot" : "key",
+                       cluster::range_text(parent->bounds)));
+    return;
+  }
+  if (base::Status whole = cluster::check_cut(parent->bounds.partition, position);
+      !whole.has_value()) {
+    on_reply(std::unexpected(std::move(whole).error()));
+    return;
+  }
+  if (base::Status still = cluster::check_gates(now.directory, parent->id, /*merges=*/false);
+      !still.has_value()) {
+    on_reply(std::unexpected(std::move(still).error()));
+    return;
+  }
+  const bool is_being_split =
+      std::ranges::any_of(now.directory.shards, [&parent](const model::ShardRecord& shard) {
+        return shard.expected && parent->bounds.keyspace == shard.bounds.keyspace &&
+               parent->bounds.holds(shard.bounds.lower);
+      });
+  if (is_being_split) {
+    refuse(base::ErrorCode::busy, "the shard is being split already");
+    return;
+  }
+  cluster::DirectoryChange change;
+  const model::ShardRecord child =
+      cluster::expect_split(now.directory, *parent, std::move(position));
+  change.put(child);
+  write(change, now,
+        cluster::to_text(Json{{"shard", parent->id.value()}, {"new", child.id.value()}}),
+        std::move(on_reply));
+}
+
+// Older members could not read what the directory keeps of it.
+base::Status KeyspaceRequests::check_orders() const {
+  return parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionOrders
+             ? base::Status()
+             : base::fail(base::ErrorCode::unsupported,
+                          "shards are moved and merged by hand from cluster version 3 on: every "
+                          "node must run a program that knows it, see --raise-version-after");
+}
+
+// Answered when it would outlive this controller, which goes on with it at once.
+void KeyspaceRequests::write(const cluster::DirectoryChange& change,
+                             const cluster::ReadDirectory& now, std::string answer,
+                             OnReply on_reply) {
+  parts_.directory.change(now, change,
+                          [this, alive = std::weak_ptr<bool>(alive_), text = std::move(answer),
+                           done = std::move(on_reply)](base::Status status) mutable {
+                            if (!alive.expired()) {
+                              parts_.controller.hurry();
+                            }
+                            done(status.has_value() ? base::Result<std::string>(std::move(text))
+                                                    : std::unexpected(std::move(status).error()));
+                          });
+}
+
+void KeyspaceRequests::keep(const model::OrderRecord& order, const cluster::ReadDirectory& now,
+                            std::string answer, OnReply on_reply) {
+  cluster::DirectoryChange change;
+  change.put(order);
+  write(change, now, std::move(answer), std::move(on_reply));
+}
+
+void KeyspaceRequests::merge(const std::string& body, cluster::ReadDirectory now,
+                             OnReply on_reply) {
+  const base::Status can = check_orders();
+  const base::Result<model::ShardId> right =
+      can.has_value() ? parts_.merger.neighbour(body, now.directory) : std::unexpected(can.error());
+  if (!right.has_value()) {
+    on_reply(std::unexpected(right.error()));
+    return;
+  }
+  if (!model::descriptor_of(*right).can_split_and_merge) {
+    on_reply(cluster::not_for_appointed(*right, "merged"));
+    return;
+  }
+  if (base::Status still = cluster::check_gates(now.directory, *right, /*merges=*/true);
+      !still.has_value()) {
+    on_reply(std::unexpected(std::move(still).error()));
+    return;
+  }
+  for (const model::ShardId shard :
+       {model::ShardId(cluster::number_in(cluster::parse_flat(body), "shard")), *right}) {
+    if (cluster::ShardOrders::is_pinned(now.directory, shard)) {
+      on_reply(base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("shard {0} is pinned: 'ostraka shard unpin {0}' first", shard.value())));
+      return;
+    }
+  }
+  keep(parts_.orders.order_of({.shard = *right, .kind = model::OrderKind::merge}), now,
+       cluster::to_text(
+           Json{{"shard", cluster::parse_flat(body)["shard"]}, {"merged", right->value()}}),
+       std::move(on_reply));
+}
+
+void KeyspaceRequests::move(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
+  const base::Status can = check_orders();
+  base::Result<cluster::ShardOrders::Answer> answer =
+      can.has_value()
+          ? parts_.orders.move(body, now.directory, parts_.controller.picture_of(now.directory))
+          : std::unexpected(can.error());
+  if (!answer.has_value()) {
+    on_reply(std::unexpected(std::move(answer).error()));
+  } else if (!answer->order.has_value()) {
+    on_reply(std::move(answer->text));
+  } else {
+    keep(*answer->order, now, std::move(answer->text), std::move(on_reply));
+  }
+}
+
+void KeyspaceRequests::transfer(const std::string& body, cluster::ReadDirectory now,
+                                OnReply on_reply) {
+  const base::Status can = check_orders();
+  const base::Result<cluster::ShardStep> step =
+      can.has_value() ? parts_.orders.transfer(body, parts_.controller.picture_of(now.directory))
+                      : std::unexpected(can.error());
+  if (!step.has_value() && step.error().code == base::ErrorCode::already_exists &&
+      cluster::flag_in(cluster::parse_flat(body), "pin")) {
+    keep_leader(body, std::move(now), std::move(on_reply));  // pinned as it is
+    return;
+  }
+  if (!step.has_value()) {
+    on_reply(std::unexpected(step.error()));
+    return;
+  }
+  parts_.controller.ask(*step, [this, alive = std::weak_ptr<bool>(alive_), body,
+                                done = std::move(on_reply)](base::Status status) mutable {
+    if (!status.has_value() || alive.expired()) {
+      done(std::unexpected(status.has_value() ? base::Error{base::ErrorCode::shutting_down, {}}
+                                              : std::move(status).error()));
+      return;
+    }
+    attempt(&KeyspaceRequests::keep_leader, body, std::move(done));
+  });
+}
+
+// Of a transfer that is done: the leadership stays there.
+void KeyspaceRequests::keep_leader(const std::string& body, cluster::ReadDirectory now,
+                                   OnReply on_reply) {
+  const Json json = cluster::parse_flat(body);
+  const model::ShardId shard(json["shard"].get<std::uint64_t>());
+  const auto name = json["to"].get<std::string>();
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto leader = std::ranges::find(members, name, &model::Member::name);
+  if (leader == members.end()) {
+    on_reply(base::fail(base::ErrorCode::not_found, fmt::format("no node is named '{}'", name)));
+    return;
+  }
+  const bool pin =
+      cluster::flag_in(json, "pin") || cluster::ShardOrders::is_pinned(now.directory, shard);
+  keep(parts_.orders.order_to_lead(shard, leader->id, pin), now,
+       cluster::to_text(Json{{"shard", shard.value()}, {"leader", name}, {"pin", pin}}),
+       std::move(on_reply));
+}
+
+void KeyspaceRequests::unpin(const std::string& body, cluster::ReadDirectory now,
+                             OnReply on_reply) {
+  const base::Result<cluster::DirectoryChange> change =
+      cluster::ShardOrders::unpin(body, now.directory);
+  if (!change.has_value()) {
+    on_reply(std::unexpected(change.error()));
+    return;
+  }
+  write(*change, now,
+        cluster::to_text(Json{{"shard", cluster::parse_flat(body)["shard"]}, {"pin", false}}),
+        std::move(on_reply));
+}
+
+void KeyspaceRequests::recover(const std::string& body, cluster::ReadDirectory now,
+                               OnReply on_reply) {
+  const placement::Picture picture = parts_.controller.picture_of(now.directory);
+  parts_.recovery.handle(
+      body, std::move(now), picture,
+      [this](model::NodeId node) { return parts_.controller.silence_of(node); },
+      [this, alive = std::weak_ptr<bool>(alive_),
+       done = std::move(on_reply)](base::Result<std::string> answer) mutable {
+        if (!alive.expired()) {
+          parts_.controller.hurry();
+        }
+        done(std::move(answer));
+      });
+}
+
+}  // namespace ostraka::admin

@@ -1,0 +1,184 @@
+#include "admin/http_routes.h"
+
+#include "admin/status/restore_status.h"
+#include "cluster/controller/ring_manager.h"
+#include "cluster/json_text.h"
+
+#include <nlohmann/json.hpp>
+
+#include <memory>
+#include <utility>
+
+namespace ostraka::admin {
+
+namespace {
+
+using gateway::http::Request;
+using gateway::http::Responder;
+using gateway::http::Response;
+using Json = nlohmann::ordered_json;
+
+constexpr const char* kJson = "application/json";
+
+void respond_error(Responder& responder, int status, const std::string& code,
+                   const std::string& text) {
+  Response response{.status = status,
+                    .content_type = kJson,
+                    .body = cluster::to_text(Json{{"error", code}, {"text", text}}) + "\n"};
+  if (status == 401) {
+    response.headers.emplace_back("WWW-Authenticate", "Bearer realm=\"ostraka\"");
+  }
+  responder.respond(response);
+}
+
+void respond_error(Responder& responder, const base::Error& error) {
+  respond_error(responder, codec::http_status_of(error.code),
+                std::string(base::name_of(error.code)), error.to_string());
+}
+
+// Compares without telling by its duration where the first difference is.
+bool is_authorised(const Request& request, const std::string& password) {
+  if (password.empty()) {
+    return true;
+  }
+  const std::string expected = "Bearer " + password;
+  const std::string_view given = request.header("Authorization");
+  unsigned difference = given.size() == expected.size() ? 0U : 1U;
+  for (std::size_t i = 0; i < expected.size(); ++i) {
+    const char other = i < given.size() ? given[i] : '\0';
+    difference |= static_cast<unsigned char>(expected[i] ^ other);
+  }
+  return difference == 0;
+}
+
+// Answers with the text of the administrative request when it is done.
+cluster::Admin::OnReply replying(Responder responder) {
+  return [responder = std::move(responder)](base::Result<std::string> result) mutable {
+    if (result.has_value()) {
+      responder.respond({.status = 200, .content_type = kJson, .body = *result + "\n"});
+    } else {
+      respond_error(responder, result.error());
+    }
+  };
+}
+
+cluster::Admin::OnReply as_seen_here(const RouteTargets& node, cluster::Admin::OnReply reply) {
+  return [node, reply = std::move(reply)](base::Result<std::string> result) mutable {
+    if (result.has_value() && !node.alive.expired()) {
+      result = cluster::with_local_view(*std::move(result), node.store, node.leaderless);
+    }
+    reply(std::move(result));
+  };
+}
+
+std::string member_of(const Json& body, const char* key) {
+  const auto at = body.find(key);
+  return at != body.end() && at->is_string() ? at->get<std::string>() : std::string();
+}
+
+// False: it has been answered.
+bool may_administer(const RouteTargets& node, const Request& request, Responder& responder) {
+  if (!is_authorised(request, node.password)) {
+    respond_error(responder, 401, "unauthenticated",
+                  "send 'Authorization: Bearer' with the password of --requirepass");
+    return false;
+  }
+  // A page of any web site can make its reader's browser send this to a node that the browser
+  // reaches. Browsers name the page; without a password nothing else keeps it out.
+  if (node.password.empty() && request.method == "POST" && !request.header("Origin").empty()) {
+    respond_error(responder, 403, "permission_denied",
+                  "requests of web pages are taken with a password only (--requirepass-file)");
+    return false;
+  }
+  return true;
+}
+
+void handle_admin(const RouteTargets& node, cluster::AdminOp op, const Request& request,
+                  Responder responder) {
+  if (!may_administer(node, request, responder)) {
+    return;
+  }
+  cluster::AdminRequest order{.id = 0, .op = op};
+  if (op != cluster::AdminOp::members) {
+    const Json body = Json::parse(request.body, nullptr, /*allow_exceptions=*/false);
+    const char* key = op == cluster::AdminOp::transfer ? "to" : "name";
+    if (body.is_object()) {
+      order.name = member_of(body, key);
+      order.address = member_of(body, "address");
+    }
+    if (order.name.empty()) {
+      respond_error(responder, 400, "invalid_argument",
+                    std::string("the body must be an object with a string '") + key + "'");
+      return;
+    }
+  }
+  node.admin.execute(std::move(order), replying(std::move(responder)));
+}
+
+// Keyspaces, shards and nodes: the body goes to the leader of the home shard as it is.
+void add_keyspace_routes(gateway::http::Server& server, const RouteTargets& node) {
+  struct Route {
+    const char* method;
+    const char* what;
+  };
+  for (const Route& route :
+       {Route{"GET", "keyspaces"}, Route{"GET", "shards"}, Route{"GET", "nodes"},
+        Route{"POST", "keyspace/create"}, Route{"POST", "keyspace/drop"},
+        Route{"POST", "keyspace/show"}, Route{"POST", "keyspace/alter"},
+        Route{"POST", "node/change"}, Route{"POST", "shard/split"}, Route{"POST", "shard/merge"},
+        Route{"POST", "shard/move"}, Route{"POST", "shard/transfer"}, Route{"POST", "shard/unpin"},
+        Route{"POST", "shard/recover"}}) {
+    server.route(route.method, std::string("/admin/") + route.what,
+                 [node, what = route.what](const Request& request, Responder responder) {
+                   if (may_administer(node, request, responder)) {
+                     cluster::Admin::OnReply reply = replying(std::move(responder));
+                     node.admin.execute({.op = cluster::AdminOp::keyspaces,
+                                         .name = std::string(request.body),
+                                         .address = what},
+                                        std::string_view(what) == "keyspace/show"
+                                            ? as_seen_here(node, std::move(reply))
+                                            : std::move(reply));
+                   }
+                 });
+  }
+}
+
+}  // namespace
+
+void add_routes(gateway::http::Server& server, const RouteTargets& node) {
+  gateway::http::add_standard_routes(
+      server, {.ready = [node] { return node.status.is_ready(); },
+               .metrics = [node](base::MetricsText& out) { node.status.append_metrics(out); },
+               .status_json = nullptr});
+  server.route("GET", "/status", [node](const Request&, Responder responder) {
+    node.status.cluster_status([&store = node.store,
+                                to = std::move(responder)](const std::string& json) mutable {
+      to.respond(
+          {.status = 200, .content_type = kJson, .body = with_restore_status(store, json) + "\n"});
+    });
+  });
+  struct Route {
+    const char* method;
+    const char* path;
+    cluster::AdminOp op;
+  };
+  for (const Route& route :
+       {Route{"GET", "/admin/members", cluster::AdminOp::members},
+        Route{"POST", "/admin/leader/transfer", cluster::AdminOp::transfer},
+        Route{"POST", "/admin/member/add", cluster::AdminOp::member_add},
+        Route{"POST", "/admin/member/promote", cluster::AdminOp::member_promote},
+        Route{"POST", "/admin/member/remove", cluster::AdminOp::member_remove}}) {
+    server.route(route.method, route.path,
+                 [node, op = route.op](const Request& request, Responder responder) {
+                   handle_admin(node, op, request, std::move(responder));
+                 });
+  }
+  add_keyspace_routes(server, node);
+  server.route("POST", "/admin/shard/verify", [node](const Request& request, Responder responder) {
+    if (may_administer(node, request, responder)) {
+      node.checks.verify(std::string(request.body), replying(std::move(responder)));
+    }
+  });
+}
+
+}  // namespace ostraka::admin

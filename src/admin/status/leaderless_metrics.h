@@ -1,0 +1,15 @@
+// What /metrics says of leaderless keyspaces (docs/leaderless.md): nothing while there are none.
+//
+// Threads: a pure function.
+#pragma once
+
+#include "base/metrics_text.h"
+#include "leaderless/service.h"
+#include "router/shard_map.h"
+
+namespace ostraka::admin {
+
+void add_leaderless_metrics(const leaderless::Status& status, const router::ShardMap& names,
+                            base::MetricsText& out);
+
+}  // namespace ostraka::admin

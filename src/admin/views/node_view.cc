@@ -1,0 +1,112 @@
+#include "admin/views/node_view.h"
+
+#include "cluster/directory/primary_backup_shards.h"
+#include "placement/overview.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct Holdings {
+  std::size_t copies = 0;
+  std::size_t irreplaceable = 0;     // no node is left that could take them
+  std::set<model::NodeId> too_full;  // but for their disks these could
+  std::size_t leads = 0;
+  double operations = 0;
+};
+
+std::map<model::NodeId, Holdings> holdings_of(const model::Directory& directory,
+                                              const placement::Picture& picture) {
+  std::map<model::NodeId, Holdings> all;
+  for (const model::ShardRecord& shard : directory.shards) {
+    for (const model::Holder& holder : shard.holders) {
+      all[holder.node].copies += shard.expected || shard.merged ? 0 : 1;
+    }
+  }
+  for (const placement::ShardPicture& shard : picture.shards) {
+    if (shard.leader.is_none()) {
+      continue;
+    }
+    ++all[shard.leader].leads;
+    all[shard.leader].operations += shard.reads + shard.writes;
+    const placement::Room room = placement::room_for(shard, 1, picture);
+    // An even number votes while one takes the place of another.
+    const bool is_changing =
+        std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter) % 2 == 0;
+    for (const placement::ReplicaPicture& copy : shard.replicas) {
+      if (copy.voter && !room.is_there && !is_changing) {
+        ++all[copy.node].irreplaceable;
+        all[copy.node].too_full.insert(room.too_full.begin(), room.too_full.end());
+      }
+    }
+  }
+  return all;
+}
+
+void add_load(const cluster::NodeReport& report, Json& row) {
+  row["processor_percent"] = report.processor / 10;
+  row["memory_bytes"] = report.memory;
+  row["disk_used_bytes"] = report.disk_used;
+  row["disk_free_bytes"] = report.disk_free;
+  row["sent_bytes"] = report.sent;
+  row["reads"] = report.reads;
+  row["writes"] = report.writes;
+}
+
+}  // namespace
+
+Json view_of_nodes(const std::vector<model::Member>& members, const model::Directory& directory,
+                   const placement::Picture& picture, const cluster::NodeReports& reports) {
+  std::map<model::NodeId, Holdings> holdings = holdings_of(directory, picture);
+  const placement::NodeNames names = [&members](model::NodeId node) {
+    return std::ranges::find(members, node, &model::Member::id)->name;
+  };
+  Json list = Json::array();
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    const placement::NodePicture& node = picture.nodes[i];
+    const Holdings& held = holdings[node.id];
+    Json row{{"name", members[i].name},
+             {"copies", held.copies},
+             {"leads", held.leads},
+             {"operations", std::llround(held.operations)},
+             {"draining", node.draining},
+             {"labels", node.labels},
+             {"irreplaceable", held.irreplaceable}};
+    if (!held.too_full.empty()) {
+      row["no_room"] =
+          placement::too_full_text({held.too_full.begin(), held.too_full.end()}, names);
+    }
+    if (const cluster::NodeReport* report = reports.of(node.id)) {
+      add_load(*report, row);
+    }
+    list.push_back(std::move(row));
+  }
+  Json lacks = Json::array();
+  for (const placement::Shortcoming& lack : placement::shortcomings(picture, names)) {
+    lacks.push_back(lack.text);
+  }
+  const placement::Overview overview = placement::overview(picture);
+  return {{"nodes", std::move(list)},
+          {"shards", overview.shards},
+          {"without_leader", overview.without_leader},
+          {"under_replicated", overview.under_replicated},
+          {"short_of_backups", cluster::short_of_backups(directory)},
+          {"copying", overview.copying},
+          {"uneven_percent",
+           {{"copies", std::lround(100 * overview.evenness.copies)},
+            {"leaders", std::lround(100 * overview.evenness.leaders)},
+            {"load", std::lround(100 * overview.evenness.load)}}},
+          {"shortcomings", std::move(lacks)}};
+}
+
+}  // namespace ostraka::admin

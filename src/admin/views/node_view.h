@@ -1,0 +1,24 @@
+// Nodes as holders of shards, for operators: what each has and does, and whether it may go.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "cluster/reports/node_reports.h"
+#include "model/directory.h"
+#include "model/membership.h"
+#include "placement/picture.h"
+
+#include <nlohmann/json_fwd.hpp>
+
+#include <string>
+#include <vector>
+
+namespace ostraka::admin {
+
+// The answer to /admin/nodes. The picture has the nodes in the order of `members`.
+[[nodiscard]] nlohmann::ordered_json view_of_nodes(const std::vector<model::Member>& members,
+                                                   const model::Directory& directory,
+                                                   const placement::Picture& picture,
+                                                   const cluster::NodeReports& reports);
+
+}  // namespace ostraka::admin

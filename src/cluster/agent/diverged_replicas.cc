@@ -1,0 +1,187 @@
+#include "cluster/agent/diverged_replicas.h"
+
+#include "cluster/agent/lost_write_report.h"
+#include "cluster/directory/primary_backup_shards.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr std::size_t kLostPieceBytes = 256U << 10;  // of the log, in one turn
+constexpr base::Duration kPartedAgain = base::Duration::seconds(1);
+constexpr const char* kLostFolder = "lost";
+
+// Durable, with its name. An earlier attempt has written the same.
+base::Status write_lost_piece(port::FileSystem& files, const std::string& path,
+                              std::uint64_t offset, base::ByteView lines) {
+  OSTRAKA_ASSIGN(const bool has_folder, files.exists(kLostFolder));
+  if (!has_folder) {
+    OSTRAKA_TRY(files.make_directory(kLostFolder));
+  }
+  OSTRAKA_ASSIGN(const std::unique_ptr<port::File> file,
+                 files.open(path, port::OpenMode::create_or_open));
+  OSTRAKA_TRY(file->write_at(offset, {&lines, 1}));
+  OSTRAKA_TRY(file->sync());
+  if (offset == 0) {
+    OSTRAKA_TRY(files.sync_directory(kLostFolder));
+    OSTRAKA_TRY(files.sync_directory("."));
+  }
+  return {};
+}
+
+}  // namespace
+
+struct PartedCopies::Work {
+  model::ShardId shard;
+  model::LostWrites lost;
+  model::LogIndex next;  // to be read
+  model::LogIndex end;
+  std::uint64_t bytes = 0;  // of the file
+};
+
+PartedCopies::PartedCopies(const Parts& parts, std::function<void()> on_deleted)
+    : parts_(parts), on_deleted_(std::move(on_deleted)) {}
+
+template <typename Then>
+auto PartedCopies::while_working(Then then) {
+  return [work = std::weak_ptr<Work>(work_), call = std::move(then)](auto&&... result) mutable {
+    if (!work.expired()) {
+      call(std::forward<decltype(result)>(result)...);
+    }
+  };
+}
+
+void PartedCopies::look_at(const std::vector<model::ShardId>& shards) {
+  if (work_ != nullptr || shards.empty() || parts_.executor.now() < again_at_) {
+    return;
+  }
+  for (const model::ShardId shard : shards) {
+    const replica::Replica* copy = parts_.store.find(shard);
+    if (copy == nullptr || !copy->protocol().answers_ahead() || !copy->leader().is_none()) {
+      continue;
+    }
+    const protocol::ProtocolStatus status = copy->protocol().status();
+    if (!status.parted_behind.has_value() || !has_other_primary(shard)) {
+      continue;
+    }
+    // Of what came by a snapshot there is no log here: the node that answered it has one.
+    const model::LogIndex from = std::max(status.parted_behind->next(), status.first_index);
+    work_ = std::make_shared<Work>(
+        Work{.shard = shard,
+             .lost = {parts_.self, copy->protocol().term_at(status.durable_index), from, 0},
+             .next = from,
+             .end = status.durable_index.next()});
+    read_on();
+    return;
+  }
+}
+
+// If the new primary is gone as well, the replica here may be the last one.
+bool PartedCopies::has_other_primary(model::ShardId shard) const {
+  const HeardShard* heard = parts_.reports.lately(shard);
+  return heard != nullptr && heard->leader != parts_.self;
+}
+
+void PartedCopies::read_on() {
+  if (work_->next >= work_->end) {
+    report();
+    return;
+  }
+  parts_.wal.read(work_->shard, work_->next, work_->end, kLostPieceBytes,
+                  while_working([this](const base::Result<std::vector<port::LogEntry>>& entries) {
+                    if (!entries.has_value() || entries->empty()) {
+                      give_up(entries.has_value() ? base::Error{base::ErrorCode::not_found, {}}
+                                                  : entries.error());
+                      return;
+                    }
+                    std::string lines;
+                    for (const port::LogEntry& entry : *entries) {
+                      work_->lost.count += append_lost_lines(entry, lines);
+                    }
+                    work_->next = entries->back().meta.index.next();
+                    write(std::move(lines));
+                  }));
+}
+
+void PartedCopies::write(std::string lines) {
+  if (lines.empty()) {
+    read_on();
+    return;
+  }
+  const auto status = std::make_shared<base::Status>();
+  const std::uint64_t offset = std::exchange(work_->bytes, work_->bytes + lines.size());
+  parts_.executor.run_blocking(
+      store::Options().blocking_lane,
+      [&files = parts_.files, path = file_of(work_->shard, work_->lost), offset,
+       text = std::move(lines), status] { *status = write_lost_piece(files, path, offset, text); },
+      while_working([this, status] {
+        if (status->has_value()) {
+          read_on();
+        } else {
+          give_up(status->error());
+        }
+      }));
+}
+
+void PartedCopies::report() {
+  if (work_->lost.count == 0) {
+    finish();
+    return;
+  }
+  parts_.directory.read(while_working([this](const base::Result<ReadDirectory>& now) {
+    if (!now.has_value()) {
+      give_up(now.error());
+      return;
+    }
+    const std::vector<model::ShardRecord>& shards = now->directory.shards;
+    const auto record = std::ranges::find(shards, work_->shard, &model::ShardRecord::id);
+    const model::LostWrites& lost = work_->lost;
+    if (record == shards.end() ||
+        (record->lost.epoch == lost.epoch && record->lost.count >= lost.count)) {
+      finish();
+      return;
+    }
+    model::ShardRecord next = *record;
+    next.lost = lost;
+    DirectoryChange change;
+    change.put(next);
+    // Whatever became of it, the next reading tells.
+    parts_.directory.change(*now, change, while_working([this](const base::Status&) { report(); }));
+  }));
+}
+
+void PartedCopies::finish() {
+  const Work work = *std::exchange(work_, nullptr);
+  const replica::Replica* copy = parts_.store.find(work.shard);
+  if (copy == nullptr || !copy->protocol().status().parted_behind.has_value()) {
+    return;  // moved away meanwhile
+  }
+  if (!has_other_primary(work.shard)) {
+    return;
+  }
+  lost_writes_ += work.lost.count;
+  const std::string loss =
+      work.lost.count == 0
+          ? std::string("the copy here is ahead of its primary's log")
+          : fmt::format("a takeover has lost {} writes from entry {} on, which are kept in {}",
+                        work.lost.count, work.lost.from.value(), file_of(work.shard, work.lost));
+  parts_.log.write(LogLevel::warning,
+                   fmt::format("shard {}: {}; the copy is replaced", work.shard.value(), loss));
+  parts_.store.delete_piece(work.shard);
+  on_deleted_();
+}
+
+void PartedCopies::give_up(const base::Error& error) {
+  parts_.log.write(LogLevel::warning,
+                   fmt::format("shard {}: writes that a takeover has lost cannot be put aside yet, "
+                               "and the copy here waits: {}",
+                               work_->shard.value(), error.to_string()));
+  work_.reset();
+  again_at_ = parts_.executor.now() + kPartedAgain;
+}
+
+}  // namespace ostraka::cluster

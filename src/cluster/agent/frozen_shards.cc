@@ -1,0 +1,100 @@
+#include "cluster/agent/frozen_shards.h"
+
+#include "base/planted_bug.h"
+#include "cluster/rpc/admin_service.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr base::Duration kLookAtFrozen = base::Duration::milliseconds(500);
+// A merge that is under way takes some hundredths of a second.
+constexpr base::Duration kFrozenMax = base::Duration::milliseconds(1500);
+
+// Who ends where the frozen shard begins, or has its keys by now.
+const model::ShardRecord* neighbour_of(model::ShardId shard, const model::ShardBounds& bounds,
+                                       const model::Directory& directory) {
+  const model::ShardRecord* found = nullptr;
+  for (const model::ShardRecord& record : directory.shards) {
+    if (record.id != shard && record.bounds.keyspace == bounds.keyspace && !record.expected &&
+        !record.merged && record.bounds.lower < bounds.lower) {
+      found = &record;
+    }
+  }
+  return found;
+}
+
+}  // namespace
+
+FrozenShards::FrozenShards(Parts parts)
+    : parts_(std::move(parts)), timer_(parts_.executor.make_timer([this] { look(); })) {}
+
+void FrozenShards::begin(Admin& admin) {
+  admin_ = &admin;
+  look();
+}
+
+void FrozenShards::stop() {
+  timer_->disarm();
+  alive_.reset();
+}
+
+void FrozenShards::look() {
+  const base::Instant now = parts_.executor.now();
+  timer_->arm(now + kLookAtFrozen);
+  std::map<model::ShardId, base::Instant> since;
+  for (const model::ShardId shard : parts_.store.shards()) {
+    replica::Replica& replica = *parts_.store.find(shard);
+    const std::optional<model::ShardFreeze>& freeze = replica.state_machine().freeze();
+    if (!freeze.has_value() || freeze->absorbed || !replica.leads()) {
+      continue;
+    }
+    const auto before = since_.find(shard);
+    since[shard] = before == since_.end() ? now : before->second;
+    if (planted(base::PlantedBug::node_thaws_unasked)) {
+      thaw(shard, *freeze);
+    } else if (now - since[shard] >= kFrozenMax) {
+      ask(shard, *freeze, *replica.state_machine().bounds());
+    }
+  }
+  since_ = std::move(since);
+}
+
+void FrozenShards::ask(model::ShardId shard, const model::ShardFreeze& freeze,
+                       const model::ShardBounds& bounds) {
+  const model::ShardRecord* neighbour = neighbour_of(shard, bounds, parts_.directory());
+  const model::NodeId leader =
+      neighbour == nullptr ? model::NodeId() : parts_.reports.leader_of(neighbour->id);
+  if (leader.is_none()) {
+    return;  // asked again
+  }
+  ShardStep step{.kind = ShardStepKind::merge,
+                 .shard = neighbour->id,
+                 .nodes = {},
+                 .child = freeze.left,
+                 .position = bounds.lower};
+  step.merge = {.step = codec::MergeStep::renounce, .other = shard, .epoch = freeze.left_epoch};
+  admin_->ask_step(leader, step,
+                   [this, alive = std::weak_ptr<bool>(alive_), shard,
+                    freeze](const base::Result<std::string>& answer) {
+                     if (!alive.expired() && answer.has_value() && *answer == kRenounced) {
+                       thaw(shard, freeze);
+                     }
+                   });
+}
+
+void FrozenShards::thaw(model::ShardId shard, const model::ShardFreeze& freeze) {
+  replica::Replica* replica = parts_.store.find(shard);
+  if (replica != nullptr && replica->state_machine().freeze() == std::optional(freeze)) {
+    // Refused or lost: asked again.
+    static_cast<void>(replica->merge({.step = codec::MergeStep::thaw,
+                                      .other = freeze.left,
+                                      .epoch = freeze.left_epoch,
+                                      .frozen_at = freeze.at}));
+  }
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,38 @@
+// The store, as leaderless keyspaces need it.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "leaderless/environment.h"
+#include "store/store.h"
+
+#include <functional>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cluster {
+
+class LeaderlessHost final : public leaderless::Host {
+ public:
+  explicit LeaderlessHost(store::Store& store) : store_(store) {}
+
+  [[nodiscard]] const std::vector<model::Member>& members() const override {
+    return store_.members();
+  }
+  [[nodiscard]] model::ClusterVersion cluster_version() const override {
+    const replica::Replica* const home = store_.find(model::kHomeShard);
+    return home == nullptr ? model::kClusterVersionFirst : home->cluster_version();
+  }
+  [[nodiscard]] base::WallTime wall() override { return store_.fence().wall(); }
+  void checkpoint(std::move_only_function<void(base::Status)> on_done) override {
+    store_.checkpoint(std::move(on_done));
+  }
+  [[nodiscard]] bool has_room() const override { return !store_.lacks_room(); }
+  [[nodiscard]] bool is_damaged() const override { return store_.is_damaged(); }
+  [[nodiscard]] base::Budget* record_budget() override { return &store_.record_budget(); }
+
+ private:
+  store::Store& store_;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,156 @@
+#include "cluster/agent/primary_config_sync.h"
+
+#include "cluster/controller/unsafe_recovery.h"
+#include "store/piece_salvage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+// A copy repeats what it wants several times within this. What is older is not recorded: a backup
+// that was cut off would depose its primary in the moment in which it hears it again.
+constexpr base::Duration kWishAge = base::Duration::milliseconds(300);
+
+}  // namespace
+
+Appointments::Appointments(const Parts& parts)
+    : parts_(parts), timer_(parts.executor.make_timer([this] { go_on(); })) {}
+
+void Appointments::stop() {
+  timer_->disarm();
+  alive_.reset();
+}
+
+void Appointments::on_directory(const model::Directory& directory) {
+  std::erase_if(known_,
+                [this](const auto& each) { return parts_.store.find(each.first) == nullptr; });
+  for (const model::ShardRecord& shard : directory.shards) {
+    if (shard.appointment && (parts_.store.find(shard.id) != nullptr ||
+                              std::ranges::find(shard.holders, parts_.self, &model::Holder::node) !=
+                                  shard.holders.end())) {
+      learn(shard.id, shard.appointment);
+    }
+  }
+}
+
+void Appointments::learn(model::ShardId shard, const Shared& appointment) {
+  Shared& known = known_[shard];
+  if (known == nullptr || known->serial < appointment->serial) {
+    known = appointment;
+  }
+}
+
+void Appointments::tell_copies() {
+  for (const auto& [shard, appointment] : known_) {
+    // A salvaged replica must not act on an appointment of the old cluster.
+    if (replica::Replica* copy = parts_.store.find(shard);
+        copy != nullptr && !store::is_salvaged(copy->state_machine())) {
+      copy->appoint(appointment, *this);
+    }
+  }
+}
+
+std::vector<model::ShardId> Appointments::shards() const {
+  std::vector<model::ShardId> shards;
+  shards.reserve(known_.size());
+  for (const auto& [shard, appointment] : known_) {
+    shards.push_back(shard);
+  }
+  return shards;
+}
+
+void Appointments::on_wanted(model::ShardId shard,
+                             std::shared_ptr<const model::Appointment> appointment) {
+  wishes_[shard] = {.appointment = std::move(appointment), .at = parts_.executor.now()};
+  if (!is_asking_ && alive_ != nullptr) {
+    timer_->arm(parts_.executor.now());
+  }
+}
+
+void Appointments::go_on() {
+  tell_copies();
+  if (is_asking_ || wishes_.empty()) {
+    return;
+  }
+  is_asking_ = true;
+  parts_.directory.read(
+      [this, alive = std::weak_ptr<bool>(alive_)](const base::Result<ReadDirectory>& now) {
+        if (alive.expired()) {
+          return;
+        }
+        if (now.has_value()) {
+          record(*now);
+        } else {
+          wishes_.clear();
+          end_round();
+        }
+      });
+}
+
+void Appointments::record(const ReadDirectory& now) {
+  on_directory(now.directory);
+  const std::map<model::ShardId, Wish> wishes = std::exchange(wishes_, {});
+  std::map<model::ShardId, Wish> due;
+  DirectoryChange change;
+  for (const model::ShardRecord& shard : now.directory.shards) {
+    const auto wish = wishes.find(shard.id);
+    if (wish != wishes.end() && shard.appointment && !is_recovered(now.directory, shard.id) &&
+        wish->second.appointment->serial == shard.appointment->serial + 1 &&
+        parts_.executor.now() - wish->second.at <= kWishAge) {
+      model::ShardRecord next = shard;
+      next.appointment = {wish->second.appointment};
+      change.put(next);
+      due.insert(*wish);
+    }
+  }
+  if (due.empty()) {
+    end_round();
+    return;
+  }
+  parts_.directory.change(now, change,
+                          [this, alive = std::weak_ptr<bool>(alive_),
+                           asked = std::move(due)](const base::Status& status) mutable {
+                            if (alive.expired()) {
+                              return;
+                            }
+                            if (status.has_value()) {
+                              for (const auto& [shard, wish] : asked) {
+                                learn(shard, wish.appointment);
+                                say(shard, *wish.appointment);
+                              }
+                            } else if (status.error().code == base::ErrorCode::stale_epoch) {
+                              wishes_.merge(asked);  // something else has changed
+                            }
+                            end_round();
+                          });
+}
+
+// Copies are told in a turn of their own: the home shard may be in the middle of applying.
+void Appointments::end_round() {
+  is_asking_ = false;
+  timer_->arm(parts_.executor.now());
+}
+
+void Appointments::say(model::ShardId shard, const model::Appointment& recorded) const {
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto name_of = [&members](model::NodeId node) {
+    const auto at = std::ranges::find(members, node, &model::Member::id);
+    return at == members.end() ? fmt::format("node {}", node.value()) : at->name;
+  };
+  std::string text = fmt::format("shard {}: in epoch {} the primary is {}", shard.value(),
+                                 recorded.epoch.value(), name_of(recorded.primary));
+  text += recorded.backups.empty() ? ", alone" : ", followed by";
+  for (const model::NodeId backup : recorded.backups) {
+    text += " " + name_of(backup);
+  }
+  parts_.log.write(
+      recorded.backups.size() < recorded.backups_wanted() ? LogLevel::warning : LogLevel::info,
+      text);
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,166 @@
+#include "cluster/agent/replica_adoption.h"
+
+#include "model/cluster_version.h"
+#include "model/replication_descriptor.h"
+#include "store/piece_salvage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+// Bounds the size of one directory change.
+constexpr std::size_t kAdoptedAtOnce = 256;
+
+bool is_current_member(const model::Holder& holder, const std::vector<model::Member>& members) {
+  return std::ranges::any_of(members, [&holder](const model::Member& member) {
+    return member.id == holder.node && member.incarnation == holder.incarnation;
+  });
+}
+
+bool can_adopt(const model::Directory& directory, const SalvagedReplica& replica,
+               const std::vector<model::Member>& members) {
+  bool has_range = false;
+  bool has_record = false;
+  for (const model::ShardRecord& record : directory.shards) {
+    const bool overlaps = overlap(record.bounds, replica.bounds);
+    const bool is_held =
+        overlaps && std::ranges::any_of(record.holders, [&members](const model::Holder& holder) {
+          return is_current_member(holder, members);
+        });
+    if (is_held || (record.id == replica.shard && !overlaps)) {
+      return false;
+    }
+    has_range = has_range || overlaps;
+    has_record = has_record || record.id == replica.shard;
+  }
+  // The successor of an appointed shard takes its replication rules from the old record.
+  return model::descriptor_of(replica.shard).has_external_configuration ? has_record : has_range;
+}
+
+model::ShardId take_shard_id(model::Directory& directory) {
+  return std::exchange(directory.next_shard, model::ShardId(directory.next_shard.value() + 1));
+}
+
+// Replaces the records that overlap the replica. What they cover beyond it stays in the directory,
+// without a live holder, so that another node can still contribute it.
+void place_replica(model::Directory& directory, const SalvagedReplica& replica,
+                   const model::Holder& self, std::set<model::ShardId>& changed) {
+  const model::ShardBounds& bounds = replica.bounds;
+  std::vector<model::ShardRecord> replaced;
+  std::vector<model::ShardRecord> added(1);
+  for (const model::ShardRecord& record : directory.shards) {
+    if (record.id == replica.shard) {
+      added.front().appointment = record.appointment;
+    }
+    if (!record.expected && !record.merged && overlap(record.bounds, bounds)) {
+      replaced.push_back(record);
+    }
+  }
+  added.front().id = replica.shard;
+  added.front().bounds = bounds;
+  added.front().holders = {self};
+  for (const model::ShardRecord& record : replaced) {
+    if (record.bounds.lower < bounds.lower) {
+      added.push_back(record);
+      added.back().bounds.upper = bounds.lower;
+    }
+    if (!bounds.upper.empty() && record.bounds.holds(bounds.upper)) {
+      added.push_back(record);
+      added.back().id = take_shard_id(directory);
+      added.back().bounds.lower = bounds.upper;
+    }
+  }
+  // Unfinished splits and merges of the replaced shards go with them.
+  std::erase_if(directory.shards, [&](const model::ShardRecord& record) {
+    const bool goes = std::ranges::any_of(replaced, [&record](const model::ShardRecord& other) {
+      return overlap(record.bounds, other.bounds);
+    });
+    if (goes) {
+      changed.insert(record.id);
+    }
+    return goes;
+  });
+  for (model::ShardRecord& record : added) {
+    changed.insert(record.id);
+    directory.shards.push_back(std::move(record));
+  }
+}
+
+}  // namespace
+
+DirectoryChange adopt_replicas(model::Directory& directory,
+                               const std::vector<SalvagedReplica>& replicas,
+                               const model::Holder& self,
+                               const std::vector<model::Member>& members) {
+  DirectoryChange change;
+  std::set<model::ShardId> changed;
+  std::size_t adopted = 0;
+  for (const SalvagedReplica& replica : replicas) {
+    if (adopted == kAdoptedAtOnce || !can_adopt(directory, replica, members)) {
+      continue;
+    }
+    ++adopted;
+    const model::ShardId number = model::without_kind(replica.shard);
+    directory.next_shard = std::max(directory.next_shard, model::ShardId(number.value() + 1));
+    place_replica(directory, replica, self, changed);
+    const std::uint64_t kind = replica.shard.value() - number.value();
+    directory.recoveries.push_back(
+        {.id = {replica.shard},
+         .successor = model::ShardId(kind + take_shard_id(directory).value()),
+         .survivor = self});
+    change.put(directory.recoveries.back());
+  }
+  codec::sort_directory(directory);
+  for (const model::ShardRecord& record : directory.shards) {
+    if (changed.erase(record.id) != 0) {
+      change.put(record);
+    }
+  }
+  for (const model::ShardId removed : changed) {
+    change.remove(removed);
+  }
+  return change;
+}
+
+void Adoption::follow(const ReadDirectory& now) {
+  std::vector<SalvagedReplica> salvaged;
+  for (const model::ShardId shard : parts_.store.shards()) {
+    const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
+    if (store::is_salvaged(state) && !(state.freeze().has_value() && state.freeze()->absorbed)) {
+      salvaged.push_back({.shard = shard, .bounds = *state.bounds()});
+    }
+  }
+  replica::Replica& home = *parts_.store.find(model::kHomeShard);
+  // A home replica that lags may not know all members, and would take a live shard for a lost one.
+  if (salvaged.empty() || is_writing_ || local_directory_version(home) < now.version ||
+      !is_current_member(parts_.self, parts_.store.members()) ||
+      home.cluster_version() < model::kClusterVersionRecovery) {
+    return;
+  }
+  ReadDirectory next = now;
+  const DirectoryChange change =
+      adopt_replicas(next.directory, salvaged, parts_.self, parts_.store.members());
+  if (change.empty()) {
+    return;
+  }
+  is_writing_ = true;
+  const std::size_t count = next.directory.recoveries.size() - now.directory.recoveries.size();
+  parts_.directory.change(
+      next, change, [this, alive = std::weak_ptr<bool>(alive_), count](const base::Status& done) {
+        if (alive.expired()) {
+          return;
+        }
+        is_writing_ = false;
+        if (done.has_value()) {
+          parts_.log.write(LogLevel::info,
+                           fmt::format("shards recovered from the replicas here: {}", count));
+        }
+      });
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,53 @@
+// Brings the replicas that `ostraka recover` salvaged on this node back into service.
+//
+// A replica is adopted when no member of the cluster holds any of its keys. The directory then gets
+// a recovery record for it, and ShardRecovery continues it as a new shard. Replicas are matched by
+// key range, not by identifier, because a replica and the directory may have stopped on different
+// sides of a split or merge. Design: docs/design/0029-last-replica.md. Threads: one reactor.
+#pragma once
+
+#include "cluster/directory/directory_access.h"
+#include "cluster/log.h"
+#include "model/directory.h"
+#include "model/membership.h"
+#include "store/store.h"
+
+#include <memory>
+#include <vector>
+
+namespace ostraka::cluster {
+
+struct SalvagedReplica {
+  model::ShardId shard;
+  model::ShardBounds bounds;
+};
+
+// Updates `directory` and returns the same update as a change; empty when nothing can be adopted.
+// The shards of each keyspace still cover it without gaps or overlaps afterwards. `members` must
+// include every current member that the directory names.
+[[nodiscard]] DirectoryChange adopt_replicas(model::Directory& directory,
+                                             const std::vector<SalvagedReplica>& replicas,
+                                             const model::Holder& self,
+                                             const std::vector<model::Member>& members);
+
+class Adoption {
+ public:
+  struct Parts {
+    store::Store& store;
+    DirectoryAccess& directory;
+    Log& log;
+    model::Holder self;
+  };
+
+  explicit Adoption(const Parts& parts) : parts_(parts) {}
+
+  // `now`: a linearizable read. A change that fails is tried again by the next call.
+  void follow(const ReadDirectory& now);
+
+ private:
+  Parts parts_;
+  bool is_writing_ = false;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,441 @@
+#include "cluster/agent/replica_manager.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "cluster/controller/unsafe_recovery.h"
+#include "router/router.h"
+#include "store/piece_salvage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+// The first founder, or who led what was split, asks for leadership again after this, until the
+// others are there, and no longer than the limit: then whoever is there may lead. Each pause is
+// half as long again: clients of a new piece wait, but a machine that needs long for an election
+// must not begin it anew for ever.
+constexpr base::Duration kCampaignPause = base::Duration::milliseconds(4);
+constexpr base::Duration kCampaignLimit = base::Duration::seconds(3);
+// While nobody says what the directory is now. Then the data is served as it is found.
+constexpr base::Duration kDeafMax = base::Duration::seconds(10);
+// Begun in one turn: some milliseconds.
+constexpr std::size_t kBegunAtOnce = 32;
+// Of those begun lately so many may be awake, or the next ones wait, but no longer than this: a
+// group sleeps when all its members are there, and thousands of young ones would keep the nodes too
+// busy for that.
+constexpr std::size_t kAwakeMax = 256;
+constexpr model::LogIndex kUsed{8};  // a log that is longer has somebody's commands
+constexpr base::Duration kAwakePause = base::Duration::milliseconds(10);
+constexpr base::Duration kAwakeLimit = base::Duration::milliseconds(400);
+// An older directory is read again before more are begun.
+constexpr base::Duration kDirectoryAge = base::Duration::milliseconds(500);
+// As long as routers wait for a shard that is gone from their map.
+constexpr base::Duration kClosedStay = base::Duration::seconds(1);
+constexpr std::size_t kStatelessReportedMax = 256;
+// In an ordinary move the evidence for a deletion arrives sooner; the operator is not told of that.
+constexpr base::Duration kKeptReportedAfter = base::Duration::seconds(5);
+
+std::shared_ptr<const model::Configuration> founders_of(const model::ShardRecord& record) {
+  auto founders = std::make_shared<model::Configuration>();
+  for (const model::Holder& holder : record.founders) {
+    founders->voters.push_back(
+        {.id = holder.node, .incarnation = holder.incarnation, .name = {}, .peer_address = {}});
+  }
+  std::ranges::sort(founders->voters, {}, &model::Member::id);
+  return founders;
+}
+
+bool has(const std::vector<model::Holder>& holders, const model::Holder& one) {
+  return std::ranges::find(holders, one) != holders.end();
+}
+
+// PartedCopies deletes such a one, when its writes are put aside. A copy knows it by the time that
+// it is due here: it was told the appointment of the directory that silenced it.
+bool holds_lost_writes(const replica::Replica* copy) {
+  return copy != nullptr && copy->protocol().answers_ahead() &&
+         copy->protocol().status().parted_behind.has_value();
+}
+
+}  // namespace
+
+CopyKeeper::CopyKeeper(Parts parts)
+    : parts_(std::move(parts)),
+      begin_timer_(parts_.executor.make_timer([this] { begin_some(); })),
+      campaigns_timer_(parts_.executor.make_timer([this] { campaign(); })) {}
+
+void CopyKeeper::stop() {
+  begin_timer_->disarm();
+  campaigns_timer_->disarm();
+}
+
+void CopyKeeper::open_stored() {
+  // One of them may have been given up meanwhile, and a node that comes back with this one may have
+  // another: together they would be a group again.
+  const std::vector<model::ShardId> stored = parts_.store.stored_pieces();
+  if (!stored.empty()) {
+    deaf_until_ = parts_.executor.now() + kDeafMax;
+    parts_.store.set_deaf(true);
+  }
+  // A log without a state is either a child whose parent will make its state again, or the rest of
+  // a deletion; the directory tells which.
+  for (const model::ShardId shard : stored) {
+    static_cast<void>(open(shard, nullptr, std::nullopt));
+  }
+}
+
+bool CopyKeeper::open(model::ShardId shard,
+                      const std::shared_ptr<const model::Configuration>& founders,
+                      const std::optional<model::ShardBounds>& bounds) {
+  const base::Status opened = parts_.store.open_piece(shard, founders, bounds, parts_.state);
+  if (opened.has_value() || opened.error().code == base::ErrorCode::already_exists) {
+    return true;
+  }
+  if (opened.error().code == base::ErrorCode::not_found) {
+    return false;
+  }
+  parts_.log.write(LogLevel::error,
+                   fmt::format("the copy of shard {} here stays closed: {}; the others serve it",
+                               shard.value(), opened.error().to_string()));
+  return true;
+}
+
+void CopyKeeper::follow(model::Directory read) {
+  note_closed(read);
+  directory_ = std::move(read);
+  begun_ = 0;
+  read_at_ = parts_.executor.now();
+  waits_ = false;
+  begin_some();
+  std::set<model::ShardId> here;
+  for (const model::ShardId shard : parts_.store.shards()) {
+    here.insert(shard);
+  }
+  for (const model::ShardId shard : parts_.store.stored_pieces()) {
+    here.insert(shard);
+  }
+  const std::set<model::ShardId> given = assigned(here);
+  const std::vector<model::ShardId> silenced = std::exchange(going_, {});
+  const std::map<model::ShardId, Kept> kept_before = std::exchange(kept_, {});
+  for (const model::ShardId shard : here) {
+    // What was split off since this directory was read is not in it.
+    const bool is_surplus = shard != model::kHomeShard && !given.contains(shard) &&
+                            model::without_kind(shard) < directory_.next_shard &&
+                            !planted(base::PlantedBug::node_old_copies_stay);
+    if (is_salvaged(shard)) {
+      given.contains(shard) ? going_.push_back(shard) : release(shard, kept_before);
+    } else if (is_surplus && (closed_.contains(shard) || is_needed(shard, directory_))) {
+      waits_ = true;
+    } else if (is_surplus && may_be_given_again(shard) &&
+               (!std::ranges::binary_search(silenced, shard) ||
+                holds_lost_writes(parts_.store.find(shard)))) {
+      going_.push_back(shard);
+    } else if (is_surplus) {
+      release(shard, kept_before);
+    }
+  }
+  waits_ = waits_ || !going_.empty();
+  parts_.store.set_deaf(going_);
+  listen(base::Instant::never());  // whatever is open now may take part
+}
+
+std::set<model::ShardId> CopyKeeper::assigned(const std::set<model::ShardId>& here) const {
+  const model::Directory& directory = directory_;
+  std::set<model::ShardId> given;
+  const model::ShardRecord* heir = nullptr;
+  for (const model::ShardRecord& record : directory.shards) {
+    heir = record.merged || record.expected ? heir : &record;
+    // Nobody here takes the keys of one that was merged when the copy of its heir has gone: what is
+    // left of it would only keep the next copy out, which brings them along.
+    const bool is_left_over = record.merged && heir != nullptr &&
+                              (!here.contains(heir->id) || has_split_off(*heir, record));
+    if (has(record.holders, parts_.self) && !is_left_over) {
+      given.insert(record.id);
+    }
+  }
+  for (const model::RecoveryRecord& recovery : directory.recoveries) {
+    if (recovery.survivor == parts_.self) {
+      given.insert(recovery.successor);
+    }
+  }
+  return given;
+}
+
+// The left shard was split again at the old bound, and its replica here is past that split.
+bool CopyKeeper::has_split_off(const model::ShardRecord& left,
+                               const model::ShardRecord& merged) const {
+  replica::Replica* copy = parts_.store.find(left.id);
+  return copy != nullptr && !left.bounds.holds(merged.bounds.lower) &&
+         copy->state_machine().bounds() == left.bounds && left.bounds.epoch > merged.bounds.epoch;
+}
+
+bool CopyKeeper::is_salvaged(model::ShardId shard) const {
+  replica::Replica* copy = parts_.store.find(shard);
+  return copy != nullptr && store::is_salvaged(copy->state_machine());
+}
+
+void CopyKeeper::release(model::ShardId shard, const std::map<model::ShardId, Kept>& kept_before) {
+  replica::Replica* copy = parts_.store.find(shard);
+  OSTRAKA_ASSERT(shard != model::kHomeShard, "every member keeps the home shard");
+  SurplusReplica surplus{.shard = shard, .is_open = copy != nullptr};
+  if (copy != nullptr) {
+    const kv::StateMachine& state = copy->state_machine();
+    surplus.bounds = state.bounds();
+    surplus.is_absorbed = state.freeze().has_value() && state.freeze()->absorbed;
+    surplus.is_salvaged = store::is_salvaged(state);
+  }
+  if (surplus.is_salvaged) {
+    const model::KeyspaceId keyspace = surplus.bounds->keyspace;
+    if (std::ranges::find(directory_.keyspaces, keyspace, &model::KeyspaceRecord::id) !=
+        directory_.keyspaces.end()) {
+      listed_.insert(keyspace);
+    }
+    surplus.was_listed = listed_.contains(keyspace);
+  }
+  std::string reason = reason_to_keep(surplus, directory_, parts_.self.node, parts_.report_of);
+  if (reason.empty()) {
+    parts_.log.write(LogLevel::info,
+                     fmt::format("deleting the copy of shard {}: others hold it now, or its "
+                                 "keyspace was dropped",
+                                 shard.value()));
+    parts_.store.delete_piece(shard);
+    stateless_.erase(shard);
+    return;
+  }
+  going_.push_back(shard);  // stale replicas must not form a second group
+  const base::Instant now = parts_.executor.now();
+  const auto before = kept_before.find(shard);
+  Kept& kept = kept_[shard];
+  kept = before == kept_before.end() ? Kept{.since = now, .reason = {}} : before->second;
+  kept.reason = std::move(reason);
+  if (now - kept.since >= kKeptReportedAfter && !std::exchange(kept.is_reported, true)) {
+    parts_.log.write(LogLevel::warning,
+                     fmt::format("keeping the replica of shard {}, which may be the last one: {}",
+                                 shard.value(), kept.reason));
+  }
+}
+
+std::map<model::ShardId, std::string> CopyKeeper::kept() const {
+  std::map<model::ShardId, std::string> reasons;
+  for (const auto& [shard, kept] : kept_) {
+    if (kept.is_reported) {
+      reasons[shard] = kept.reason;
+    }
+  }
+  return reasons;
+}
+
+std::vector<model::ShardId> CopyKeeper::stateless() const {
+  std::vector<model::ShardId> shards;
+  for (const model::ShardId shard : stateless_) {
+    // A parent's replay may have recreated the state.
+    if (shards.size() < kStatelessReportedMax && parts_.store.find(shard) == nullptr) {
+      shards.push_back(shard);
+    }
+  }
+  return shards;
+}
+
+// The shards of a database that is whole again turn everything away. Deleted at once, they would
+// leave what they have taken into their logs without that answer, and its outcome unknown.
+void CopyKeeper::note_closed(const model::Directory& next) {
+  const base::Instant now = parts_.executor.now();
+  std::erase_if(closed_, [now](const auto& each) { return each.second <= now; });
+  for (const model::KeyspaceRecord& keyspace : directory_.keyspaces) {
+    if (keyspace.database >= router::kWholeDatabases ||
+        std::ranges::find(next.keyspaces, keyspace.id, &model::KeyspaceRecord::id) !=
+            next.keyspaces.end()) {
+      continue;
+    }
+    for (const model::ShardRecord& record : directory_.shards) {
+      if (record.bounds.keyspace == keyspace.id) {
+        closed_[record.id] = now + kClosedStay;
+      }
+    }
+  }
+}
+
+// That may have happened since the directory was read, and the copy may have acknowledged entries.
+// So it falls silent first: a reading that begins after that would name it.
+bool CopyKeeper::may_be_given_again(model::ShardId shard) const {
+  const auto record = std::ranges::find(directory_.shards, shard, &model::ShardRecord::id);
+  return record != directory_.shards.end() && !record->merged;
+}
+
+bool CopyKeeper::is_missing(const model::ShardRecord& record) const {
+  return has(record.holders, parts_.self) && !record.expected && !record.merged &&
+         !is_recovered(directory_, record.id) && parts_.store.find(record.id) == nullptr;
+}
+
+void CopyKeeper::begin_some() {
+  const base::Instant now = parts_.executor.now();
+  std::erase_if(young_, [this](model::ShardId shard) {
+    const replica::Replica* const copy = parts_.store.find(shard);
+    return copy == nullptr || copy->asleep() || copy->applied() > kUsed;
+  });
+  if (young_.size() >= kAwakeMax && now - begun_at_ < kAwakeLimit) {
+    begin_timer_->arm(now + kAwakePause);
+    return;
+  }
+  begun_at_ = now;
+  std::optional<std::vector<Held>> held;
+  std::size_t count = 0;
+  for (; begun_ < directory_.shards.size(); ++begun_) {
+    const model::ShardRecord& record = directory_.shards[begun_];
+    if (!is_missing(record)) {
+      continue;
+    }
+    if (count == kBegunAtOnce) {
+      begin_timer_->arm(now);
+      return;
+    }
+    if (now - read_at_ > kDirectoryAge) {
+      waits_ = true;
+      return;
+    }
+    if (!held) {
+      held = held_here();
+    }
+    // The keys of a copy that is being deleted may be among these.
+    if (parts_.store.is_deleting() || is_held(record, *held)) {
+      waits_ = true;
+      continue;
+    }
+    begin(record);
+    young_.push_back(record.id);
+    held->push_back({.bounds = record.bounds});
+    ++count;
+  }
+}
+
+void CopyKeeper::listen(base::Instant now) {
+  if (now >= deaf_until_) {
+    deaf_until_ = base::Instant::never();
+    parts_.store.set_deaf(false);
+  }
+}
+
+// Its keys were merged into another shard, whose copy here has not come so far: it was away, or its
+// log is replayed after a restart. By the directory alone nobody knows that any other copy of the
+// keys is durable yet.
+bool CopyKeeper::is_needed(model::ShardId merged, const model::Directory& directory) const {
+  replica::Replica* copy = parts_.store.find(merged);
+  const std::optional<model::ShardBounds> bounds =
+      copy == nullptr ? std::nullopt : copy->state_machine().bounds();
+  return std::ranges::any_of(directory.shards, [&](const model::ShardRecord& record) {
+    replica::Replica* heir = parts_.store.find(record.id);
+    if (heir == nullptr || record.expected || record.merged || !has(record.holders, parts_.self)) {
+      return false;
+    }
+    const std::optional<model::ShardBounds>& held = heir->state_machine().bounds();
+    return held.has_value() && held->epoch < record.bounds.epoch &&
+           (!bounds.has_value() ||
+            (record.bounds.keyspace == bounds->keyspace && record.bounds.holds(bounds->lower)));
+  });
+}
+
+bool CopyKeeper::is_merged_away(model::ShardId shard) const {
+  const auto kept = kept_.find(shard);
+  return kept != kept_.end() && kept->second.is_reported && !may_be_given_again(shard) &&
+         !is_salvaged(shard);
+}
+
+std::vector<CopyKeeper::Held> CopyKeeper::held_here() const {
+  std::vector<Held> held;
+  for (const model::ShardId shard : parts_.store.shards()) {
+    const kv::StateMachine& state = parts_.store.find(shard)->state_machine();
+    if (state.bounds().has_value() && !(state.freeze().has_value() && state.freeze()->absorbed)) {
+      held.push_back({.bounds = *state.bounds(), .is_merged_away = is_merged_away(shard)});
+    }
+  }
+  return held;
+}
+
+// A copy here still has these keys: of a shard that was split, while this replica lags. What it
+// applies yet would overwrite newer data of the other. One that does not know yet what it holds,
+// after a restart or at its beginning, may be such a copy.
+bool CopyKeeper::is_held(const model::ShardRecord& wanted, const std::vector<Held>& held) const {
+  const model::ShardBounds& keys = wanted.bounds;
+  // A merged replica is kept until its successor has a majority, and that may need this node. So
+  // the successor begins beside it, and the successor's snapshot replaces it.
+  const auto is_in_the_way = [&keys](const Held& other) {
+    const bool is_replaced =
+        other.is_merged_away && other.bounds.epoch < keys.epoch && other.bounds.lower >= keys.lower;
+    return overlap(other.bounds, keys) && !is_replaced;
+  };
+  if (std::ranges::any_of(held, is_in_the_way)) {
+    return true;
+  }
+  if (keys.epoch <= model::Epoch(1)) {
+    return false;  // was never part of another one
+  }
+  return std::ranges::any_of(directory_.shards, [&](const model::ShardRecord& other) {
+    const bool may_be_its_parent = other.bounds.keyspace == keys.keyspace && other.id < wanted.id &&
+                                   other.bounds.lower < keys.lower;
+    replica::Replica* copy = may_be_its_parent ? parts_.store.find(other.id) : nullptr;
+    return copy != nullptr && !copy->state_machine().bounds().has_value();
+  });
+}
+
+void CopyKeeper::begin(const model::ShardRecord& record) {
+  const bool founds = has(record.founders, parts_.self);
+  const bool whole =
+      open(record.id, founds ? founders_of(record) : nullptr,
+           founds ? std::optional(record.bounds) : std::optional<model::ShardBounds>());
+  if (!whole && parts_.store.has_lost_state(record.id)) {
+    // An empty replica in its place could vote twice in a term, or elect a leader that lacks
+    // acknowledged writes.
+    if (stateless_.insert(record.id).second) {
+      parts_.log.write(LogLevel::error,
+                       fmt::format("the replica of shard {} has lost its state; it stays closed "
+                                   "until the controller has replaced it",
+                                   record.id.value()));
+    }
+    return;
+  }
+  if (!whole) {
+    parts_.store.delete_piece(record.id);  // begun when that is done
+    return;
+  }
+  if (founds && record.founders.front() == parts_.self && !record.appointment) {
+    ask_to_lead(record.id);
+  }
+}
+
+void CopyKeeper::on_split(model::ShardId shard, model::ShardId child) {
+  const replica::Replica* parent = parts_.store.find(shard);
+  if (parent != nullptr && parent->leads()) {
+    ask_to_lead(child);
+  }
+}
+
+void CopyKeeper::ask_to_lead(model::ShardId shard) {
+  const base::Instant now = parts_.executor.now();
+  campaigns_[shard] = {.until = now + kCampaignLimit, .next = now, .pause = kCampaignPause};
+  campaigns_timer_->arm(now);
+}
+
+void CopyKeeper::campaign() {
+  const base::Instant now = parts_.executor.now();
+  std::erase_if(campaigns_, [this, now](const auto& each) {
+    const replica::Replica* replica = parts_.store.find(each.first);
+    return replica == nullptr || !replica->leader().is_none() || now >= each.second.until;
+  });
+  base::Instant next = base::Instant::never();
+  for (auto& [shard, campaign] : campaigns_) {
+    if (campaign.next <= now) {
+      parts_.store.find(shard)->campaign();
+      campaign.next = now + campaign.pause;
+      campaign.pause = campaign.pause * 3 / 2;
+    }
+    next = std::min(next, campaign.next);
+  }
+  campaigns_timer_->arm(next);
+}
+
+}  // namespace ostraka::cluster

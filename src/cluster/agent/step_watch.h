@@ -1,0 +1,46 @@
+// Lets the simulator see the steps that reach leaders of shards (internal/shard_steps.h), and how
+// they end: from outside a refused one leaves no trace, and one that is done does not tell who
+// ordered it. A server has no watch.
+//
+// Threads: it sees the nodes of the thread that made it, for as long as it lives.
+#pragma once
+
+#include "base/result.h"
+#include "model/ids.h"
+#include "store/store.h"
+
+#include <cstdint>
+#include <functional>
+#include <utility>
+
+namespace ostraka::cluster {
+
+// As it arrived, before anything was judged.
+struct ArrivedStep {
+  const store::Store* store = nullptr;  // of the node that leads the shard
+  model::ShardId shard;
+  model::Term controller;       // in which its sender led the home shard; 0: not told
+  std::uint64_t judged_by = 0;  // fingerprint of the members that it is meant for; 0: whichever
+  std::uint64_t members = 0;    // fingerprint of those that the shard has
+};
+
+class StepWatch {
+ public:
+  using OnEnd = std::move_only_function<void(const base::Status&)>;
+
+  StepWatch() : before_(std::exchange(there_, this)) {}
+  StepWatch(const StepWatch&) = delete;
+  StepWatch& operator=(const StepWatch&) = delete;
+  virtual ~StepWatch() { there_ = before_; }
+
+  // The result is called when the step has ended, unless its node dies before.
+  [[nodiscard]] virtual OnEnd on_step(const ArrivedStep& step) = 0;
+  // Null: nobody watches.
+  [[nodiscard]] static StepWatch* of_this_thread() { return there_; }
+
+ private:
+  inline static constinit thread_local StepWatch* there_ = nullptr;
+  StepWatch* before_;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,82 @@
+// Replica consistency checks on one node: docs/design/0028.
+//
+// As a leader it starts checks, on a schedule and when an operator asks. As a replica it answers
+// polls and acts on verdicts. Threads: one reactor. Bounds: one background check and a few
+// requested ones run at a time; finished ones are kept for a minute.
+#pragma once
+
+#include "base/metrics_text.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "cluster/consistency/check_run.h"
+#include "cluster/consistency/check_types.h"
+#include "cluster/consistency/local_checksums.h"
+#include "cluster/log.h"
+#include "cluster/reports/shard_reports.h"
+#include "cluster/rpc/admin_service.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "store/store.h"
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+
+namespace ostraka::cluster {
+
+class ConsistencyChecks {
+ public:
+  struct Parts {
+    port::Executor& executor;
+    store::Store& store;
+    Admin& admin;
+    const ShardReports& reports;
+    LocalChecksums& checksums;
+    Log& log;
+    // Called when a check that this node ran has ended. `line`: its log line.
+    std::function<void(model::ShardId, CheckOutcome, const std::string& line)> on_checked;
+    model::NodeId self;
+    std::uint64_t seed = 0;  // of this start
+    ConsistencyOptions options;
+  };
+
+  explicit ConsistencyChecks(const Parts& parts);
+  void stop();
+
+  // POST /admin/shard/verify, at any node: starts a check, or asks how far one is.
+  void verify(const std::string& body, Admin::OnReply on_reply);
+
+  [[nodiscard]] ConsistencyFacts facts() const;
+  void append_metrics(base::MetricsText& out) const;
+
+ private:
+  [[nodiscard]] base::Result<std::string> coordinate(const std::string& body);
+  [[nodiscard]] base::Result<std::string> answer_coordinator(const std::string& body);
+  [[nodiscard]] base::Status take_verdict(model::ShardId shard, const std::string& verdict,
+                                          model::LogIndex index, const std::string& text);
+  [[nodiscard]] std::string report_of(std::uint64_t check, const CheckRun& run) const;
+  std::uint64_t start(model::ShardId shard, bool requested);
+  void on_done(const CheckRun& run);
+  void tick();
+  void find_due_shards();
+  void forget_closed_shards();
+  [[nodiscard]] std::size_t running(bool requested) const;
+
+  Parts parts_;
+  std::map<std::uint64_t, std::unique_ptr<CheckRun>> runs_;
+  std::uint64_t started_ = 0;
+  std::set<model::ShardId> due_;  // waiting for their background check
+  model::ShardId last_started_;
+  base::Instant next_look_;
+  base::WallTime looked_at_;                        // none before the first look
+  std::map<model::ShardId, std::string> disputed_;  // mismatches without a majority
+  std::array<std::uint64_t, 3> outcomes_ = {};      // by CheckOutcome
+  bool stopped_ = false;
+  std::unique_ptr<port::Timer> timer_;
+};
+
+}  // namespace ostraka::cluster

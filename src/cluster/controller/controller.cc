@@ -1,0 +1,476 @@
+#include "cluster/controller/controller.h"
+
+#include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/primary_backup_shards.h"
+#include "cluster/directory/reported_bounds.h"
+#include "cluster/membership/members.h"
+#include "cluster/migration/migration_manager.h"
+#include "cluster/rpc/admin_service.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr base::Duration kInterval = base::Duration::seconds(1);
+// While an operator waits.
+constexpr base::Duration kOrderInterval = base::Duration::milliseconds(200);
+// Not heard of for so long a node counts as silent; until --dead-after its copies stay.
+constexpr base::Duration kSilent = base::Duration::seconds(2);
+// So long after a node went its shards have other leaders, those that can have one.
+constexpr base::Duration kElections = base::Duration::seconds(5);
+// A restart is over by then: what was to be copied to it is copied elsewhere.
+constexpr base::Duration kRestart = base::Duration::seconds(30);
+// Of a step whose end is not heard of.
+constexpr base::Duration kStepLimit = base::Duration::seconds(15);
+// A split is ordered so long after the directory names the new shard: every node has heard of it by
+// then, with the next heartbeat of the home shard, and sends clients on as soon as it has a leader.
+constexpr base::Duration kAnnounced = base::Duration::milliseconds(150);
+// A new holder has so long to appear in the group's configuration before it is struck out again.
+constexpr base::Duration kArrival = base::Duration::seconds(20);
+
+}  // namespace
+
+Controller::Controller(const Parts& parts)
+    : parts_(parts), timer_(parts.executor.make_timer([this] { tick(); })) {}
+
+void Controller::begin(Admin& admin) {
+  admin_ = &admin;
+  timer_->arm(parts_.executor.now() + kInterval);
+}
+
+void Controller::stop() {
+  timer_->disarm();
+  alive_.reset();
+}
+
+bool Controller::leads() const {
+  const replica::Replica* home = parts_.store.find(model::kHomeShard);
+  return home != nullptr && home->leads();
+}
+
+void Controller::tick() {
+  const base::Instant now = parts_.executor.now();
+  const bool hurries = parts_.orders.any() || recovering_;
+  timer_->arm(now + (hurries ? kOrderInterval : kInterval));
+  if (!leads()) {
+    parts_.orders.forget();
+    parts_.recovery.forget();
+    heard_of_.clear();  // a new leader gives everybody the whole time again
+    arriving_.clear();
+    known_.reset();
+    announced_.clear();
+    present_.clear();
+    stuck_.forget();
+    balancing_ = false;
+    parts_.merger.forget();
+    return;
+  }
+  note_nodes();
+  std::erase_if(changing_, [now](const auto& each) { return each.second <= now; });
+  replica::Replica& home = *parts_.store.find(model::kHomeShard);
+  if (working_ || local_directory_version(home) == 0) {
+    return;
+  }
+  if (known_.has_value() && known_->version == local_directory_version(home)) {
+    work(*known_);
+    return;
+  }
+  working_ = true;
+  parts_.directory.read(
+      [this, alive = std::weak_ptr<bool>(alive_)](base::Result<ReadDirectory> read) {
+        if (!alive.expired()) {
+          working_ = false;
+          if (read.has_value() && leads()) {
+            known_ = *std::move(read);
+            work(*known_);
+          }
+        }
+      });
+}
+
+void Controller::note_nodes() {
+  const base::Instant now = parts_.executor.now();
+  for (const model::Member& member : parts_.store.members()) {
+    heard_of_.try_emplace(member.id, now);
+  }
+  for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
+    if (peer.connected) {
+      heard_of_[peer.id] = now;
+    }
+  }
+  heard_of_[parts_.self] = now;
+}
+
+void Controller::work(const ReadDirectory& now) {
+  DirectoryChange change = corrections(now);
+  placement::Picture picture = picture_of(now.directory);
+  parts_.orders.follow(now.directory, picture, change);
+  if (!change.empty()) {
+    // Nothing else in this round: the next one plans by what is right.
+    parts_.directory.change(now, change, [](const base::Status&) {});  // else by the next round
+    return;
+  }
+  placement::Limits limits;
+  // Identifiers from there on mean something else.
+  limits.split = now.directory.next_shard.value() < model::kAppointedFirst.value() / 2;
+  limits.merge = can_merge();
+  if (is_electing()) {
+    limits.transfers = 0;
+  }
+  parts_.merger.mark(picture);
+  spare_moving(picture);
+  std::vector<placement::Step> steps = stuck_.removals(picture, parts_.executor.now());
+  const placement::Plan plan = placement::plan(picture, limits);
+  balancing_ = plan.balancing;
+  steps.insert(steps.end(), plan.steps.begin(), plan.steps.end());
+  carry_out(now, steps);
+}
+
+// A node has just gone, and others are elected to lead what it led. Whoever is given a leadership
+// meanwhile may have too many a moment later, and has to give it back.
+bool Controller::is_electing() const {
+  return std::ranges::any_of(parts_.store.members(), [this](const model::Member& member) {
+    return !parts_.reports.is_connected(member.id) && silence_of(member.id) < kElections;
+  });
+}
+
+bool Controller::can_merge() const {
+  return parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionMerges;
+}
+
+const ShardReport* Controller::report_of(model::ShardId shard) const {
+  const HeardShard* heard = parts_.reports.lately(shard);
+  return heard == nullptr ? nullptr : &heard->report;
+}
+
+DirectoryChange Controller::corrections(const ReadDirectory& now) {
+  std::vector<model::ShardRecord> shards = now.directory.shards;
+  expecting_ = false;
+  take_bounds(shards, parts_.reports.heard());
+  take_splits(shards, parts_.reports.heard());
+  for (model::ShardRecord& shard : shards) {
+    if (shard.expected) {
+      expecting_ = true;
+      // Only with bounds that the directory has stored. Otherwise a shard could get two changes
+      // ahead of it, and its reports could not be interpreted.
+      const model::ShardRecord* parent = parent_of(shard, shards);
+      const bool is_stored =
+          parent != nullptr &&
+          parent->bounds ==
+              now.directory.shards[static_cast<std::size_t>(parent - shards.data())].bounds;
+      ask_for_split(shard, is_stored ? parent : nullptr);
+      continue;
+    }
+    announced_.erase(shard.id);
+    if (const ShardReport* report = report_of(shard.id);
+        report != nullptr && !shard.merged && !is_recovered(now.directory, shard.id)) {
+      correct_holders(shard, *report);
+    }
+  }
+  DirectoryChange change;
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    if (shards[i] != now.directory.shards[i]) {
+      change.put(shards[i]);
+    }
+  }
+  recovering_ = parts_.recovery.go_on(now.directory, change);
+  parts_.merger.clear(now.directory.shards, change);
+  return change;
+}
+
+// As the group's configuration has them.
+void Controller::correct_holders(model::ShardRecord& shard, const ShardReport& report) {
+  // The group is there: who has nothing of it from now on, perhaps for the second time, comes as a
+  // newcomer. As founders such nodes could elect one of them.
+  shard.founders.clear();
+  std::erase_if(shard.holders, [&](const model::Holder& holder) {
+    // A primary that was deposed may go on reporting what it knew.
+    return has_left(shard.id, holder.node, report) && !is_member_of(shard, holder.node);
+  });
+  for (const ReportedCopy& copy : report.copies) {
+    const model::Holder holder = holder_of(copy.node);
+    const bool known =
+        std::ranges::find(shard.holders, copy.node, &model::Holder::node) != shard.holders.end();
+    if (!known && !holder.incarnation.is_none()) {
+      shard.holders.push_back(holder);
+    }
+  }
+}
+
+// Who is not in the group has left it, or is to enter: another controller may have given the order.
+// Struck out too early, it would delete what the group counts on a moment later.
+bool Controller::has_left(model::ShardId shard, model::NodeId node, const ShardReport& report) {
+  const std::pair key{shard, node};
+  if (std::ranges::find(report.copies, node, &ReportedCopy::node) != report.copies.end()) {
+    arriving_.erase(key);
+    present_.insert(key);
+    return false;
+  }
+  const base::Instant now = parts_.executor.now();
+  const bool comes =
+      present_.erase(key) == 0 && now < arriving_.try_emplace(key, now + kArrival).first->second;
+  if (!comes) {
+    arriving_.erase(key);
+  }
+  return !comes;
+}
+
+// Until the parent's bounds show the split, it is asked for again under the same identifier: a
+// split that was done already does nothing.
+void Controller::ask_for_split(const model::ShardRecord& child, const model::ShardRecord* parent) {
+  const base::Instant now = parts_.executor.now();
+  const base::Instant due = announced_.try_emplace(child.id, now + kAnnounced).first->second;
+  if (now < due) {
+    timer_->arm(due);
+    return;
+  }
+  if (parent != nullptr && report_of(parent->id) != nullptr && !changing_.contains(parent->id)) {
+    send({.kind = ShardStepKind::split,
+          .shard = parent->id,
+          .nodes = {},
+          .child = child.id,
+          .position = child.bounds.lower,
+          .epoch = can_merge() ? parent->bounds.epoch : model::Epoch()},
+         fmt::format("shard {}: split, the upper part becomes shard {}", parent->id.value(),
+                     child.id.value()));
+  }
+}
+
+void Controller::hurry() { timer_->arm(parts_.executor.now()); }
+
+void Controller::on_leader_heard(model::ShardId /*shard*/) {
+  if (expecting_) {
+    hurry();  // clients wait for the directory to say where their keys are
+  }
+}
+
+void Controller::carry_out(const ReadDirectory& now, const std::vector<placement::Step>& steps) {
+  DirectoryChange change;
+  Splits splits;
+  const base::Instant limit = parts_.executor.now() + kStepLimit;
+  std::vector<std::pair<ShardStep, std::string>> after;
+  for (const placement::Step& step : steps) {
+    ShardStep order{.shard = step.shard, .configuration = step.configuration.value(), .nodes = {}};
+    switch (step.kind) {
+      case placement::StepKind::add_learner: {
+        const auto record =
+            std::ranges::find(now.directory.shards, step.shard, &model::ShardRecord::id);
+        model::ShardRecord wanted = *record;
+        if (std::ranges::find(wanted.holders, holder_of(step.node)) == wanted.holders.end()) {
+          wanted.holders.push_back(holder_of(step.node));  // else by the controller before this one
+        }
+        change.put(wanted);
+        arriving_[{step.shard, step.node}] = parts_.executor.now() + kArrival;
+        order.kind = ShardStepKind::add_learner;
+        order.nodes = {holder_of(step.node)};
+        changing_[step.shard] = limit;
+        after.emplace_back(std::move(order), placement::to_text(step));
+        continue;
+      }
+      case placement::StepKind::change_voters:
+        order.kind = ShardStepKind::change_voters;
+        for (const model::NodeId voter : step.voters) {
+          order.nodes.push_back(holder_of(voter));
+        }
+        break;
+      case placement::StepKind::remove_learner:
+        order.kind = ShardStepKind::remove_learner;
+        order.nodes = {holder_of(step.node)};
+        break;
+      case placement::StepKind::transfer:
+        order.kind = ShardStepKind::transfer;
+        order.nodes = {holder_of(step.node)};
+        break;
+      case placement::StepKind::split:
+        splits.emplace_back(step.shard, step.position);
+        continue;
+      case placement::StepKind::merge:
+        parts_.merger.merge(step.shard, step.other);
+        continue;
+    }
+    send(order, placement::to_text(step));
+  }
+  ReadDirectory next = now;
+  expect(next.directory, splits, change);
+  if (change.empty()) {
+    return;
+  }
+  // Who is to have a copy must know it before the group sends it anything.
+  parts_.directory.change(next, change,
+                          [this, alive = std::weak_ptr<bool>(alive_),
+                           orders = std::move(after)](const base::Status& status) {
+                            if (alive.expired()) {
+                              return;
+                            }
+                            for (const auto& [order, reason] : orders) {
+                              if (status.has_value()) {
+                                send(order, reason);
+                              } else {
+                                changing_.erase(order.shard);
+                              }
+                            }
+                            if (expecting_) {
+                              timer_->arm(parts_.executor.now());  // for the splits
+                            }
+                          });
+}
+
+// The directory names the new shard first: who has it after the split must not take it for one that
+// was dropped. The next round asks for the splits.
+void Controller::expect(model::Directory& directory, const Splits& splits,
+                        DirectoryChange& change) {
+  for (const auto& [id, position] : splits) {
+    const auto parent = std::ranges::find(directory.shards, id, &model::ShardRecord::id);
+    const model::ShardRecord child = expect_split(directory, *parent, position);
+    change.put(child);
+    expecting_ = true;
+  }
+}
+
+void Controller::send(const ShardStep& step, const std::string& reason) {
+  parts_.log.write(LogLevel::info, reason);
+  ask(step, [this, alive = std::weak_ptr<bool>(alive_), reason](const base::Status& done) {
+    if (!done.has_value() && !alive.expired()) {
+      parts_.log.write(LogLevel::debug, reason + ": not done: " + done.error().to_string());
+    }
+  });
+}
+
+void Controller::ask(ShardStep step, std::move_only_function<void(base::Status)> on_done) {
+  if (!leads()) {  // what it planned while it led must not go out under its successor's term
+    on_done(base::fail(base::ErrorCode::not_leader));
+    return;
+  }
+  if (can_merge()) {  // older members know no terms in steps
+    step.controller = home_term(parts_.store);
+  }
+  changing_[step.shard] = parts_.executor.now() + kStepLimit;
+  admin_->ask_step(parts_.reports.leader_of(step.shard), step,
+                   [this, alive = std::weak_ptr<bool>(alive_), shard = step.shard,
+                    ended = std::move(on_done)](const base::Result<std::string>& done) mutable {
+                     if (!alive.expired()) {
+                       changing_.erase(shard);
+                     }
+                     ended(done.has_value() ? base::Status() : std::unexpected(done.error()));
+                   });
+}
+
+base::Result<std::vector<std::vector<model::Holder>>> Controller::choose_founders(
+    const model::Directory& directory, const model::KeyspaceRecord& keyspace,
+    std::size_t shards) const {
+  std::set<model::NodeId> connected{parts_.self};
+  for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
+    if (peer.connected) {
+      connected.insert(peer.id);
+    }
+  }
+  const auto can_elect = [&connected](const std::vector<model::NodeId>& nodes) {
+    const auto is_connected = [&connected](model::NodeId node) { return connected.contains(node); };
+    return 2 * static_cast<std::size_t>(std::ranges::count_if(nodes, is_connected)) > nodes.size();
+  };
+  placement::Picture picture = picture_of(directory);
+  auto placed = placement::place(picture, keyspace, shards);
+  // A new controller counts every member as alive for a while, also those that are long dead. One
+  // that is not connected is used only if the shards need it and can elect a leader without it.
+  for (placement::NodePicture& node : picture.nodes) {
+    node.alive = node.alive && connected.contains(node.id);
+  }
+  if (auto on_connected = placement::place(picture, keyspace, shards);
+      on_connected.front().size() == placed.front().size() ||
+      !std::ranges::all_of(placed, can_elect)) {
+    placed = std::move(on_connected);
+  }
+  std::vector<std::vector<model::Holder>> founders;
+  for (const std::vector<model::NodeId>& nodes : placed) {
+    std::vector<model::Holder>& holders = founders.emplace_back();
+    for (const model::NodeId node : nodes) {
+      holders.push_back(holder_of(node));
+    }
+    if (holders.empty()) {
+      return base::fail(base::ErrorCode::no_quorum, "no node is there to hold the shards");
+    }
+  }
+  return founders;
+}
+
+base::Duration Controller::silence_of(model::NodeId node) const {
+  const auto heard = heard_of_.find(node);
+  return heard == heard_of_.end() ? base::Duration() : parts_.executor.now() - heard->second;
+}
+
+placement::Picture Controller::picture_of(const model::Directory& directory) const {
+  placement::Picture picture;
+  picture.keyspaces = directory.keyspaces;
+  picture.balancing = balancing_;
+  for (const model::Member& member : parts_.store.members()) {
+    placement::NodePicture& node = picture.nodes.emplace_back();
+    node.id = member.id;
+    const base::Duration silence = silence_of(member.id);
+    // Without an incarnation nobody can be told that it is meant.
+    node.alive = silence < kSilent && !member.incarnation.is_none();
+    node.away = silence >= std::min(kRestart, parts_.dead_after);
+    node.given_up = silence >= parts_.dead_after;
+    const auto record = std::ranges::find(directory.nodes, member.id, &model::NodeRecord::id);
+    if (record != directory.nodes.end()) {
+      node.labels = record->labels;
+      node.draining = record->draining;
+      node.capacity = capacity_in(record->labels).value_or(1);
+    }
+    if (const NodeReport* report = parts_.nodes.of(member.id)) {
+      // Of one core: nearly all of a node's work is on one thread.
+      node.processor = std::min(static_cast<double>(report->processor) / 1000, 1.0);
+      node.disk_used = report->disk_used;
+      node.disk_free = report->disk_free;
+    }
+  }
+  for (const model::ShardRecord& record : directory.shards) {
+    if (record.expected) {
+      picture.shards.back().changing = true;  // its parent stands before it
+    } else if (!record.merged) {
+      picture.shards.push_back(picture_of(record));
+    }
+  }
+  return picture;
+}
+
+placement::ShardPicture Controller::picture_of(const model::ShardRecord& record) const {
+  placement::ShardPicture shard;
+  shard.id = record.id;
+  shard.keyspace = record.bounds.keyspace;
+  const ShardReport* report = report_of(record.id);
+  if (report == nullptr) {
+    for (const model::Holder& holder : record.holders) {
+      shard.replicas.push_back({.node = holder.node});
+    }
+    return shard;  // no leader
+  }
+  shard.configuration = model::LogIndex(report->configuration);
+  shard.leader = parts_.reports.leader_of(record.id);
+  shard.bytes = report->bytes;
+  shard.reads = parts_.reports.heard().at(record.id).operations;
+  shard.changing = changing_.contains(record.id);
+  if (!report->split_at.empty()) {
+    shard.split_at = report->split_at;
+  }
+  for (const ReportedCopy& copy : report->copies) {
+    shard.replicas.push_back({.node = copy.node,
+                              .voter = copy.votes,
+                              .caught_up = copy.is_current && copy.answers,
+                              .fit = !copy.unfit && parts_.reports.is_connected(copy.node)});
+  }
+  return shard;
+}
+
+model::Holder Controller::holder_of(model::NodeId node) const {
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto at = std::ranges::find(members, node, &model::Member::id);
+  return {.node = node,
+          .incarnation = at == members.end() ? model::Incarnation{} : at->incarnation};
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,276 @@
+#include "cluster/controller/unsafe_recovery.h"
+
+#include "cluster/controller/lost_shards.h"
+#include "cluster/json_fields.h"
+#include "cluster/json_text.h"
+#include "cluster/rpc/admin_service.h"
+#include "model/appointment.h"
+#include "model/cluster_version.h"
+#include "model/replication_descriptor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+using Json = nlohmann::ordered_json;
+using placement::NodePicture;
+using placement::ShardPicture;
+
+// Whoever was there later may only be restarting.
+constexpr base::Duration kMoment = base::Duration::seconds(30);
+constexpr base::Duration kAskAgain = base::Duration::seconds(15);
+// In one request: the answers of nodes have a bound.
+constexpr std::size_t kShardsMax = 1'000;
+
+model::ShardRecord successor_of(const model::ShardRecord& old,
+                                const model::RecoveryRecord& record) {
+  model::ShardRecord successor;
+  successor.id = record.successor;
+  successor.bounds = old.bounds;
+  successor.bounds.epoch = old.bounds.epoch.next();
+  successor.holders = {record.survivor};
+  if (old.appointment) {
+    const model::Member alone{.id = record.survivor.node,
+                              .incarnation = record.survivor.incarnation,
+                              .name = {},
+                              .peer_address = {}};
+    successor.appointment = {std::make_shared<const model::Appointment>(
+        model::first_appointment(old.appointment->rules, {alone}))};
+  }
+  return successor;
+}
+
+}  // namespace
+
+// A question to all nodes that answer, about shards that nobody leads.
+struct ShardRecovery::Search {
+  ReadDirectory now;
+  std::vector<model::ShardRecord> shards;
+  std::vector<model::NodeId> nodes;
+  std::map<model::ShardId, std::vector<FoundCopy>> found;
+  std::map<model::NodeId, base::Duration> silence;
+  std::size_t waiting = 0;
+  bool named = false;
+  bool recovers = false;
+  bool force = false;
+  OnReply on_reply;
+};
+
+void ShardRecovery::handle(const std::string& body, ReadDirectory now,
+                           const placement::Picture& picture, const Silence& silence,
+                           OnReply on_reply) {
+  const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) {
+    on_reply(base::fail(base::ErrorCode::invalid_argument, "the body must be a JSON object"));
+    return;
+  }
+  if (parts_.store.find(model::kHomeShard)->cluster_version() < model::kClusterVersionRecovery) {
+    on_reply(
+        base::fail(base::ErrorCode::unsupported,
+                   "shards are recovered from cluster version 3 on: every node must run a program "
+                   "that knows it, see --raise-version-after"));
+    return;
+  }
+  const std::vector<std::uint64_t> named = numbers_in(json, "shards");
+  auto search = std::make_shared<Search>();
+  search->named = !named.empty();
+  search->recovers = flag_in(json, "recover");
+  search->force = flag_in(json, "force");
+  for (const std::uint64_t id : named) {
+    const auto at = std::ranges::find(picture.shards, model::ShardId(id), &ShardPicture::id);
+    if (at == picture.shards.end()) {
+      on_reply(base::fail(base::ErrorCode::not_found, fmt::format("there is no shard {}", id)));
+      return;
+    }
+    if (!at->leader.is_none()) {
+      on_reply(base::fail(base::ErrorCode::invalid_argument,
+                          fmt::format("shard {} has a leader and needs no recovery", id)));
+      return;
+    }
+  }
+  for (const model::ShardRecord& shard : now.directory.shards) {
+    const auto at = std::ranges::find(picture.shards, shard.id, &ShardPicture::id);
+    const bool is_meant =
+        named.empty() || std::ranges::find(named, shard.id.value()) != named.end();
+    if (is_meant && search->shards.size() < kShardsMax && !is_recovered(now.directory, shard.id) &&
+        at != picture.shards.end() && at->leader.is_none()) {
+      search->shards.push_back(shard);
+    }
+  }
+  for (const NodePicture& node : picture.nodes) {
+    search->silence[node.id] = silence(node.id);
+    if (node.alive) {
+      search->nodes.push_back(node.id);
+    }
+  }
+  search->now = std::move(now);
+  search->on_reply = std::move(on_reply);
+  ask(search);
+}
+
+void ShardRecovery::ask(const std::shared_ptr<Search>& search) {
+  Json shards = Json::array();
+  for (const model::ShardRecord& shard : search->shards) {
+    shards.push_back(shard.id.value());
+  }
+  if (shards.empty()) {
+    finish(*search);
+    return;
+  }
+  const std::string question = to_text(Json{{"shards", std::move(shards)}});
+  search->waiting = search->nodes.size();
+  for (const model::NodeId node : search->nodes) {
+    auto take = [this, alive = std::weak_ptr<bool>(alive_), search,
+                 node](const base::Result<std::string>& answer) {
+      if (alive.expired()) {
+        return;
+      }
+      if (answer.has_value()) {
+        for (auto& [shard, copy] : read_copies(node, *answer)) {
+          search->found[shard].push_back(std::move(copy));
+        }
+      }
+      if (--search->waiting == 0) {
+        finish(*search);
+      }
+    };
+    if (node == parts_.self) {
+      parts_.copies.answer(question, std::move(take));
+    } else {
+      admin_->ask_copies(node, question, std::move(take));
+    }
+  }
+}
+
+void ShardRecovery::finish(Search& search) {
+  std::vector<LostShard> all;
+  for (const model::ShardRecord& shard : search.shards) {
+    std::optional<LostShard> lost = find_loss(shard, std::move(search.found[shard.id]));
+    if (lost.has_value()) {
+      all.push_back(*std::move(lost));
+    } else if (search.named) {
+      search.on_reply(base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("{} of shard {} is there: it gets a leader by itself",
+                      shard.appointment ? "a copy with every write" : "a majority of the copies",
+                      shard.id.value())));
+      return;
+    }
+  }
+  if (search.recovers) {
+    recover(search, all);
+    return;
+  }
+  const auto name_of = [this](model::NodeId node) {
+    const std::string name = admin_->name_of(node);  // empty for a node that was removed
+    return name.empty() ? fmt::format("node {}", node.value()) : name;
+  };
+  Json list = Json::array();
+  for (const LostShard& lost : all) {
+    list.push_back(view_of(lost, search.now.directory, search.silence, name_of));
+  }
+  search.on_reply(to_text(Json{{"lost", std::move(list)}}));
+}
+
+void ShardRecovery::recover(Search& search, const std::vector<LostShard>& lost) {
+  const base::Duration moment = std::min(kMoment, parts_.dead_after);
+  DirectoryChange change;
+  Json begun = Json::array();
+  for (const LostShard& each : lost) {
+    for (const model::NodeId node : each.missing) {
+      const auto silence = search.silence.find(node);
+      if (!search.force && silence != search.silence.end() && silence->second < moment) {
+        search.on_reply(base::fail(
+            base::ErrorCode::invalid_argument,
+            fmt::format("'{}' was there {} s ago, or this controller is younger than that: wait "
+                        "until it is silent for {} s, or insist with --force",
+                        admin_->name_of(node), silence->second.as_milliseconds() / 1000,
+                        moment.as_milliseconds() / 1000)));
+        return;
+      }
+    }
+    if (each.copies.empty()) {
+      continue;  // nothing to go on from
+    }
+    const model::NodeId node = each.copies.front().node;
+    const std::vector<model::Member>& members = parts_.store.members();
+    const auto member = std::ranges::find(members, node, &model::Member::id);
+    if (member == members.end()) {
+      continue;
+    }
+    model::ShardId& next = search.now.directory.next_shard;
+    const std::uint64_t kind = each.shard.appointment ? model::kAppointedFirst.value() : 0;
+    const model::RecoveryRecord record{
+        .id = {each.shard.id},
+        .successor = model::ShardId(kind + next.value()),
+        .survivor = {.node = node, .incarnation = member->incarnation}};
+    next = model::ShardId(next.value() + 1);
+    model::ShardRecord given_up = each.shard;
+    given_up.founders.clear();
+    given_up.holders = {record.survivor};
+    change.put(given_up);
+    change.put(record);
+    begun.push_back({{"id", record.id.shard.value()},
+                     {"successor", record.successor.value()},
+                     {"node", member->name}});
+  }
+  if (change.empty()) {
+    search.on_reply(to_text(Json{{"recovering", std::move(begun)}}));
+    return;
+  }
+  parts_.directory.change(search.now, change,
+                          [text = to_text(Json{{"recovering", std::move(begun)}}),
+                           done = std::move(search.on_reply)](base::Status status) mutable {
+                            done(status.has_value() ? base::Result<std::string>(std::move(text))
+                                                    : std::unexpected(std::move(status).error()));
+                          });
+}
+
+bool ShardRecovery::go_on(const model::Directory& directory, DirectoryChange& change) {
+  const base::Instant now = parts_.executor.now();
+  std::erase_if(asked_, [now](const auto& each) { return each.second <= now; });
+  if (directory.recoveries.empty()) {
+    born_.clear();
+  }
+  for (const model::RecoveryRecord& record : directory.recoveries) {
+    const auto old = std::ranges::find(directory.shards, record.id.shard, &model::ShardRecord::id);
+    if (old == directory.shards.end()) {
+      change.remove(record.id);  // its keyspace was dropped
+      continue;
+    }
+    const auto heard = parts_.reports.heard().find(record.successor);
+    if (born_.contains(record.successor) ||
+        (heard != parts_.reports.heard().end() && now - heard->second.at <= kReportAge)) {
+      change.put(successor_of(*old, record));
+      change.remove(old->id);
+      change.remove(record.id);
+      continue;
+    }
+    if (!asked_.try_emplace(record.successor, now + kAskAgain).second) {
+      continue;
+    }
+    const std::string order =
+        to_text(Json{{"shard", record.id.shard.value()}, {"successor", record.successor.value()}});
+    auto done = [this, alive = std::weak_ptr<bool>(alive_),
+                 successor = record.successor](const base::Result<std::string>& answered) {
+      if (!alive.expired() && !answered.has_value()) {
+        asked_[successor] = parts_.executor.now() + base::Duration::seconds(1);
+      } else if (!alive.expired() && model::descriptor_of(successor).has_external_configuration) {
+        born_.insert(successor);
+      }
+    };
+    if (record.survivor.node == parts_.self) {
+      parts_.copies.answer(order, std::move(done));
+    } else {
+      admin_->ask_copies(record.survivor.node, order, std::move(done));
+    }
+  }
+  return !directory.recoveries.empty();
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,68 @@
+// Fields of what an operator has written as JSON. One that is left out has its usual value; every
+// error says which field is wrong and what would be right.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "base/result.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace ostraka::cluster {
+
+[[nodiscard]] inline std::unexpected<base::Error> wrong_field(std::string text) {
+  return base::fail(base::ErrorCode::invalid_argument, std::move(text));
+}
+
+[[nodiscard]] inline base::Result<std::uint64_t> number_field(const nlohmann::ordered_json& json,
+                                                              const char* key,
+                                                              std::uint64_t otherwise,
+                                                              std::uint64_t least,
+                                                              std::uint64_t most) {
+  const auto at = json.find(key);
+  if (at == json.end()) {
+    return otherwise;
+  }
+  if (!at->is_number_unsigned() || at->get<std::uint64_t>() < least ||
+      at->get<std::uint64_t>() > most) {
+    return wrong_field(fmt::format("'{}' must be a number from {} to {}", key, least, most));
+  }
+  return at->get<std::uint64_t>();
+}
+
+// A key is a string or, because JSON strings cannot hold arbitrary bytes, a list of numbers from 0
+// to 255. None: it is neither.
+[[nodiscard]] inline std::optional<std::string> key_from_json(const nlohmann::ordered_json& json) {
+  if (!json.is_array()) {
+    return json.is_string() ? std::optional(json.get<std::string>()) : std::nullopt;
+  }
+  std::string key;
+  for (const nlohmann::ordered_json& byte : json) {
+    if (!byte.is_number_unsigned() || byte.get<std::uint64_t>() > 0xffU) {
+      return std::nullopt;
+    }
+    key.push_back(static_cast<char>(byte.get<std::uint64_t>()));
+  }
+  return key;
+}
+
+// Empty when it is left out.
+[[nodiscard]] inline base::Result<std::string> text_field(const nlohmann::ordered_json& json,
+                                                          const char* key) {
+  const auto at = json.find(key);
+  if (at == json.end()) {
+    return std::string();
+  }
+  if (!at->is_string()) {
+    return wrong_field(fmt::format("'{}' must be a string", key));
+  }
+  return at->get<std::string>();
+}
+
+}  // namespace ostraka::cluster

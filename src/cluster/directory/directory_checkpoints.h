@@ -1,0 +1,51 @@
+// Writes a checkpoint when the directory changes in a way that routing depends on.
+//
+// A restarted node applies its log only after a leader has told it what is committed. While the
+// home shard has no quorum, the node therefore routes by the directory of its last checkpoint.
+// Keyspaces are saved at once. Changes of shards come in bursts and are saved together a little
+// later. Threads: one reactor.
+#pragma once
+
+#include "base/time.h"
+#include "cluster/directory/directory_access.h"
+#include "model/directory.h"
+#include "port/executor.h"
+#include "store/store.h"
+
+#include <cstdint>
+#include <memory>
+#include <tuple>
+#include <vector>
+
+namespace ostraka::cluster {
+
+class DirectoryCheckpoints {
+ public:
+  DirectoryCheckpoints(port::Executor& executor, store::Store& store);
+
+  // The directory that the node found in its checkpoint.
+  void begin(const ReadDirectory& stored) { static_cast<void>(note(stored)); }
+  // The directory as the home replica here has applied it.
+  void on_directory(const ReadDirectory& applied);
+  void stop();
+
+ private:
+  // A shard, the epoch of its bounds, whether it serves, and the serial of its appointment.
+  using Route = std::tuple<model::ShardId, model::Epoch, bool, std::uint64_t>;
+
+  // When the changes since the last call are to be saved; never when there are none.
+  [[nodiscard]] base::Instant note(const ReadDirectory& read);
+  void save_by(base::Instant deadline);
+  void save();
+
+  port::Executor& executor_;
+  store::Store& store_;
+  std::uint64_t version_ = 0;
+  std::vector<model::KeyspaceRecord> keyspaces_;
+  std::vector<Route> routes_;
+  base::Instant due_ = base::Instant::never();
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::cluster

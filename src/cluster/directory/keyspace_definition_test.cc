@@ -1,0 +1,107 @@
+#include "cluster/directory/keyspace_definition.h"
+
+#include "codec/position.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace ostraka::cluster {
+namespace {
+
+TEST(KeyspaceDefinition, SlotsAreCutEvenly) {
+  const auto definition =
+      parse_keyspace(R"({"name":"sessions","database":18,"partition":"slots"})", 3);
+  ASSERT_TRUE(definition.has_value()) << definition.error().context;
+  EXPECT_EQ(definition->record.replicas, 3);
+  ASSERT_EQ(definition->cuts.size(), 5U);
+  EXPECT_EQ(definition->cuts[2], codec::slot_begin(codec::kSlots / 2));
+}
+
+TEST(KeyspaceDefinition, ARangeIsCutWhereItIsSaid) {
+  const auto definition = parse_keyspace(
+      R"({"name":"orders","database":17,"partition":"range","replicas":5,"spread":["zone"],)"
+      R"("prefer_leader":"zone=a","split_ops":0,"split_at":["t","m"]})",
+      3);
+  ASSERT_TRUE(definition.has_value()) << definition.error().context;
+  EXPECT_EQ(definition->record.replicas, 5);
+  EXPECT_EQ(definition->record.split_ops, 0U);
+  EXPECT_EQ(definition->cuts, (std::vector<std::string>{"m", "t"}));
+
+  model::Directory directory;
+  const std::vector<model::Holder> founders{{model::NodeId(1), model::Incarnation(5)}};
+  const NewKeyspace added = add_keyspace(directory, *definition, {founders, founders, founders});
+  EXPECT_EQ(added.record.id, model::kPartitionedFirst);
+  EXPECT_EQ(added.shards[1].bounds.lower, "m");
+  EXPECT_EQ(added.shards[1].bounds.upper, "t");
+  EXPECT_EQ(added.shards[2].id, model::ShardId(4));
+  EXPECT_EQ(directory.next_shard, model::ShardId(5));
+  EXPECT_GT(directory.next_keyspace, added.record.id);
+}
+
+TEST(KeyspaceDefinition, ACutMayHaveAnyBytes) {
+  const std::string fields = R"({"name":"a","database":17,"partition":"range","split_at":)";
+  const auto definition = parse_keyspace(fields + R"([[109,255,0],"m"]})", 3);
+  ASSERT_TRUE(definition.has_value()) << definition.error().context;
+  EXPECT_EQ(definition->cuts, (std::vector<std::string>{"m", std::string("m\xff\0", 3)}));
+  for (const char* wrong : {"[[256]]}", "[[-1]]}", "[[]]}", "[7]}", R"("m"})"}) {
+    EXPECT_FALSE(parse_keyspace(fields + wrong, 3).has_value()) << wrong;
+  }
+}
+
+TEST(KeyspaceDefinition, OnlyARestoredKeyspaceMayBeNamedLikeADatabase) {
+  EXPECT_FALSE(parse_keyspace(R"({"name":"0","database":17})", 3).has_value());
+  EXPECT_FALSE(parse_keyspace(R"({"name":"15","database":17})", 3).has_value());
+  EXPECT_TRUE(parse_keyspace(R"({"name":"16","database":17})", 3).has_value());
+  const auto restored = parse_keyspace(R"({"name":"0","database":17,"restored":true})", 3);
+  ASSERT_TRUE(restored.has_value());
+  EXPECT_TRUE(alter_keyspace(R"({"name":"0","replicas":5})", restored->record).has_value());
+}
+
+TEST(KeyspaceDefinition, WhatIsAlteredIsWhatIsNamed) {
+  model::KeyspaceRecord record;
+  record.name = "a";
+  record.spread = {"zone"};
+  record.prefer_leader = "zone=a";
+  const auto altered = alter_keyspace(R"({"name":"a","replicas":5,"prefer_leader":""})", record);
+  ASSERT_TRUE(altered.has_value()) << altered.error().context;
+  EXPECT_EQ(altered->replicas, 5);
+  EXPECT_EQ(altered->spread, record.spread);
+  EXPECT_EQ(altered->prefer_leader, "");
+  const auto refusal = [&record](const std::string& fields) {
+    const auto other = alter_keyspace(R"({"name":"a")" + fields + "}", record);
+    return other.has_value() ? "taken" : other.error().context;
+  };
+  EXPECT_NE(refusal("").find("nothing"), std::string::npos);
+  EXPECT_NE(refusal(R"(,"replicas":2)").find("1, 3 or 5"), std::string::npos);
+  EXPECT_NE(refusal(R"(,"partition":"range")").find("'partition'"), std::string::npos);
+  EXPECT_NE(refusal(R"(,"database":20)").find("'database'"), std::string::npos);
+  EXPECT_NE(refusal(R"(,"shards":4)").find("shard split"), std::string::npos);
+  EXPECT_NE(refusal(R"(,"color":4)").find("'color'"), std::string::npos);
+}
+
+TEST(KeyspaceDefinition, WhatIsWrongIsNamed) {
+  const auto refusal = [](const std::string& fields) {
+    const auto definition = parse_keyspace("{" + fields + "}", 3);
+    return definition.has_value() ? "taken" : definition.error().context;
+  };
+  const std::string good = R"("name":"a","database":17,"partition":"range")";
+  EXPECT_EQ(refusal(good), "taken");
+  EXPECT_NE(refusal(good + R"(,"replica":3)").find("'replica'"), std::string::npos);
+  EXPECT_NE(refusal(good + R"(,"replicas":4)").find("1, 3 or 5"), std::string::npos);
+  EXPECT_NE(refusal(good + R"(,"replicas":"3")").find("'replicas'"), std::string::npos);
+  EXPECT_NE(refusal(good + R"(,"shards":3)").find("split_at"), std::string::npos);
+  EXPECT_NE(refusal(good + R"(,"split_at":["a","a"])").find("differ"), std::string::npos);
+  EXPECT_NE(refusal(good + R"(,"split_at":[""])").find("empty"), std::string::npos);
+  EXPECT_NE(refusal(R"("name":"a","partition":"range")").find("'database'"), std::string::npos);
+  EXPECT_NE(refusal(R"("name":"a","database":15,"partition":"range")").find("16"),
+            std::string::npos);
+  EXPECT_NE(refusal(R"("name":"a b","database":17,"partition":"range")").find("'name'"),
+            std::string::npos);
+  EXPECT_NE(refusal(R"("name":"a","database":17,"partition":"ring")").find("'partition'"),
+            std::string::npos);
+  EXPECT_FALSE(parse_keyspace("[", 3).has_value());
+}
+
+}  // namespace
+}  // namespace ostraka::cluster

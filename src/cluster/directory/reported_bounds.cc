@@ -1,0 +1,114 @@
+#include "cluster/directory/reported_bounds.h"
+
+#include "cluster/directory/keyspace_definition.h"
+
+#include <cstddef>
+#include <string>
+
+namespace ostraka::cluster {
+namespace {
+
+// An empty one is the end.
+bool is_behind(const std::string& upper, const std::string& other) {
+  return !other.empty() && (upper.empty() || upper > other);
+}
+
+// The shard at `left` reaches up to `upper`: whoever served the keys in between was merged.
+void take_neighbours(std::vector<model::ShardRecord>& shards, std::size_t left,
+                     const std::string& upper) {
+  model::ShardRecord* last = nullptr;
+  for (std::size_t i = left + 1; i < shards.size(); ++i) {
+    model::ShardRecord& shard = shards[i];
+    if (shard.merged) {
+      continue;  // it may begin where an expected one does, and stand in front of it
+    }
+    const bool is_in = shard.bounds.keyspace == shards[left].bounds.keyspace &&
+                       is_behind(upper, shard.bounds.lower);
+    if (shard.expected && !is_in && last != nullptr && shard.bounds.lower == upper &&
+        is_behind(last->bounds.upper, upper)) {
+      // Split off from the last one just before that was frozen.
+      shard.bounds.upper = last->bounds.upper;
+      shard.bounds.epoch = last->bounds.epoch.next();
+      shard.expected = false;
+    }
+    if (!is_in) {
+      break;
+    }
+    if (!shard.expected) {
+      shard.merged = true;
+      last = &shard;
+    }
+  }
+}
+
+// Whether the records behind `left` name a shard that never existed. The controller of cluster
+// version 3 confirmed the wrong one of two expected splits, and the other one stayed expected
+// although it exists and reports.
+bool hides_a_split(const std::vector<model::ShardRecord>& shards, std::size_t left,
+                   const std::string& upper, const std::map<model::ShardId, HeardShard>& heard) {
+  if (left + 2 >= shards.size() || !is_behind(upper, shards[left].bounds.upper)) {
+    return false;
+  }
+  const model::ShardRecord& phantom = shards[left + 1];
+  const model::ShardRecord& real = shards[left + 2];
+  return !phantom.expected && !phantom.merged && !heard.contains(phantom.id) &&
+         phantom.bounds.epoch == shards[left].bounds.epoch && real.expected &&
+         real.bounds.keyspace == shards[left].bounds.keyspace && real.bounds.lower == upper &&
+         heard.contains(real.id);
+}
+
+}  // namespace
+
+void take_bounds(std::vector<model::ShardRecord>& shards,
+                 const std::map<model::ShardId, HeardShard>& heard) {
+  for (std::size_t i = 0; i < shards.size(); ++i) {
+    model::ShardBounds& bounds = shards[i].bounds;
+    const auto at = heard.find(shards[i].id);
+    if (shards[i].expected || shards[i].merged || at == heard.end() ||
+        !at->second.report.upper.has_value() || at->second.report.epoch < bounds.epoch) {
+      continue;
+    }
+    const ShardReport& report = at->second.report;
+    if (report.epoch == bounds.epoch && !hides_a_split(shards, i, *report.upper, heard)) {
+      continue;
+    }
+    if (is_behind(*report.upper, bounds.upper)) {
+      take_neighbours(shards, i, *report.upper);
+    } else if (*report.upper != bounds.upper) {
+      continue;  // split
+    }
+    bounds.upper = *report.upper;
+    bounds.epoch = report.epoch;
+  }
+}
+
+void take_splits(std::vector<model::ShardRecord>& shards,
+                 const std::map<model::ShardId, HeardShard>& heard) {
+  for (model::ShardRecord& child : shards) {
+    model::ShardRecord* parent = child.expected ? parent_of(child, shards) : nullptr;
+    if (parent == nullptr) {
+      continue;
+    }
+    const auto at = heard.find(parent->id);
+    if (at == heard.end() || at->second.report.epoch <= parent->bounds.epoch) {
+      continue;
+    }
+    // Reports of cluster version 2 have no upper bound. It has no merges either.
+    if (at->second.report.upper.value_or(child.bounds.lower) == child.bounds.lower) {
+      take_apart(*parent, child);
+    }
+  }
+}
+
+model::ShardRecord* parent_of(const model::ShardRecord& child,
+                              std::vector<model::ShardRecord>& shards) {
+  for (model::ShardRecord& shard : shards) {
+    if (!shard.expected && !shard.merged && shard.bounds.keyspace == child.bounds.keyspace &&
+        shard.bounds.holds(child.bounds.lower)) {
+      return &shard;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace ostraka::cluster

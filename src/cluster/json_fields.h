@@ -1,0 +1,38 @@
+// Fields of what nodes say to each other about copies of shards, as JSON. A field that is not
+// there, or is something else, reads as false, 0 or nothing.
+//
+// Threads: pure functions.
+#pragma once
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <vector>
+
+namespace ostraka::cluster {
+
+[[nodiscard]] inline bool flag_in(const nlohmann::ordered_json& json, const char* key) {
+  const auto at = json.find(key);
+  return at != json.end() && at->is_boolean() && at->get<bool>();
+}
+
+[[nodiscard]] inline std::uint64_t number_in(const nlohmann::ordered_json& json, const char* key) {
+  const auto at = json.find(key);
+  return at != json.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
+}
+
+[[nodiscard]] inline std::vector<std::uint64_t> numbers_in(const nlohmann::ordered_json& json,
+                                                           const char* key) {
+  std::vector<std::uint64_t> numbers;
+  const auto at = json.find(key);
+  if (at != json.end() && at->is_array()) {
+    for (const nlohmann::ordered_json& item : *at) {
+      if (item.is_number_unsigned()) {
+        numbers.push_back(item.get<std::uint64_t>());
+      }
+    }
+  }
+  return numbers;
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,90 @@
+#include "cluster/membership/clock_skew_report.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace ostraka::cluster {
+namespace {
+
+// Log time and a wall clock are apart from here on, and together again from there on. The log time
+// may follow the right clocks from half a second behind.
+constexpr base::Duration kApart = base::Duration::milliseconds(1000);
+constexpr base::Duration kTogether = base::Duration::milliseconds(700);
+constexpr std::uint64_t kLooksBehind = 6;
+
+double seconds(base::Duration duration) {
+  return static_cast<double>(duration.as_milliseconds()) / 1000;
+}
+
+}  // namespace
+
+void ClockReport::look(const replica::Status& status) {
+  // A node that replays its log, or fetches what it has missed, is at the time of old entries.
+  const bool is_behind = status.log_time_ahead < base::Duration() - kApart;
+  const bool has_caught_up =
+      !status.protocol.leader.is_none() && status.applied_term == status.protocol.term;
+  looks_behind_ = is_behind && has_caught_up ? looks_behind_ + 1 : 0;
+  if (!is_behind || looks_behind_ >= kLooksBehind) {
+    look_at_log_time(status.log_time_ahead);
+  }
+  for (const replica::PeerClock& clock : status.clocks) {
+    look_at_peer(clock);
+  }
+}
+
+void ClockReport::look(const replica::FenceStatus& fence) {
+  if (std::exchange(is_fenced_, fence.is_fenced()) == fence.is_fenced()) {
+    return;
+  }
+  if (!is_fenced_) {
+    log_.write(LogLevel::info,
+               "this node's clock agrees with the other members' and is used again");
+    return;
+  }
+  log_.write(LogLevel::warning,
+             fmt::format("this node's clock is fenced: it is {:.1f} s {} {}, which leaderless "
+                         "keyspaces and shards with one copy use instead: check its time service",
+                         static_cast<double>(std::abs(fence.correction_ms)) / 1000,
+                         fence.correction_ms < 0 ? "ahead of" : "behind",
+                         fence.standing == replica::ClockStanding::fenced
+                             ? "the time of a majority of the members"
+                             : "the time from before its step"));
+}
+
+// Both sides of such a pair find it out, and say so.
+void ClockReport::look_at_peer(const replica::PeerClock& clock) {
+  if (clock.differs && differing_.insert(clock.id).second) {
+    log_.write(LogLevel::warning,
+               fmt::format("the clock of {} runs {:.1f} % {} than this node's: neither relies on "
+                           "the other's promises for its lease, reads may need a quorum",
+                           name_of_(clock.id),
+                           static_cast<double>(std::abs(clock.parts_per_million)) / 10'000,
+                           clock.parts_per_million > 0 ? "faster" : "slower"));
+  } else if (!clock.differs && differing_.erase(clock.id) != 0) {
+    log_.write(LogLevel::info, fmt::format("the clock of {} runs as fast as this node's again",
+                                           name_of_(clock.id)));
+  }
+}
+
+void ClockReport::look_at_log_time(base::Duration ahead) {
+  const base::Duration size = std::max(ahead, base::Duration() - ahead);
+  if (!log_time_apart_ && size > kApart) {
+    log_time_apart_ = true;
+    log_.write(
+        LogLevel::warning,
+        ahead > base::Duration()
+            ? fmt::format("this node's clock is {:.1f} s behind log time, by which keys expire: if "
+                          "all clocks are, log time runs 5 % slower until they have caught up",
+                          seconds(size))
+            : fmt::format("this node's clock is {:.1f} s ahead of log time, by which keys expire, "
+                          "and of a majority's clocks: check its time service",
+                          seconds(size)));
+  } else if (log_time_apart_ && size < kTogether) {
+    log_time_apart_ = false;
+    log_.write(LogLevel::info, "this node's clock agrees with log time again");
+  }
+}
+
+}  // namespace ostraka::cluster

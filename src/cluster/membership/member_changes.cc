@@ -1,0 +1,376 @@
+#include "cluster/membership/member_changes.h"
+
+#include "cluster/membership/members.h"
+#include "protocol/core/membership.h"
+#include "replica/membership_target.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+// So long an obstacle may last: a node that has just started is connected and catches up meanwhile.
+const base::Duration kPatience = base::Duration::seconds(2);
+const base::Duration kAskAgain = base::Duration::milliseconds(50);
+
+// With `member` replaced in whichever list holds its id.
+std::shared_ptr<const model::Configuration> with_member(const model::Configuration& now,
+                                                        const model::Member& member) {
+  auto target = std::make_shared<model::Configuration>(now);
+  for (auto* list : {&target->voters, &target->learners}) {
+    for (model::Member& each : *list) {
+      if (each.id == member.id) {
+        each = member;
+      }
+    }
+  }
+  return target;
+}
+
+base::Error refusal(std::string why) { return {base::ErrorCode::invalid_argument, std::move(why)}; }
+
+std::string not_there(const std::string& name) {
+  return fmt::format("'{}' does not answer: start it, and ask again when it has caught up", name);
+}
+
+}  // namespace
+
+const model::Member* find_name(const model::Configuration& configuration, const std::string& name) {
+  for (const auto* list : {&configuration.voters, &configuration.learners}) {
+    const auto at = std::ranges::find(*list, name, &model::Member::name);
+    if (at != list->end()) {
+      return &*at;
+    }
+  }
+  return nullptr;
+}
+
+std::string objection_to(const model::Configuration& now, const model::Configuration& target,
+                         const std::set<model::NodeId>& silent) {
+  std::vector<std::string> missing;
+  for (const model::Member& voter : target.voters) {
+    if (silent.contains(voter.id)) {
+      if (std::ranges::find(now.voters, voter.id, &model::Member::id) == now.voters.end()) {
+        return not_there(voter.name);
+      }
+      missing.push_back(voter.name);
+    }
+  }
+  const std::size_t majority = target.voters.size() / 2 + 1;
+  if (target.voters.size() - missing.size() >= majority) {
+    return {};
+  }
+  std::string names;
+  for (const std::string& name : missing) {
+    names += (names.empty() ? "'" : ", '") + name + "'";
+  }
+  return fmt::format(
+      "the cluster would have no leader: of the {} voters that it would have, {} "
+      "must answer, and {} {} not; start {}, or remove {} first ('ostraka member "
+      "remove {}')",
+      target.voters.size(), majority, names, missing.size() == 1 ? "does" : "do",
+      missing.size() == 1 ? "it" : "them", missing.size() == 1 ? "it" : "one of them",
+      missing.front());
+}
+
+std::string lag_of(const model::Member& member, model::LogIndex upto,
+                   const protocol::ProtocolStatus& leader) {
+  const auto peer = std::ranges::find(leader.peers, member.id, &protocol::PeerStatus::id);
+  if (peer == leader.peers.end() || peer->needs_snapshot) {
+    return fmt::format(
+        "'{}' is still being sent a copy of all data: ask again when 'ostraka "
+        "status' shows that its lag is near 0",
+        member.name);
+  }
+  if (peer->match >= upto) {
+    return {};
+  }
+  return fmt::format(
+      "'{}' is {} log entries behind: ask again when 'ostraka status' shows that its "
+      "lag is near 0",
+      member.name, upto - peer->match);
+}
+
+bool is_membership_changing(replica::Replica& replica) {
+  const std::shared_ptr<const model::Configuration> applied =
+      replica.state_machine().configuration();
+  const model::Configuration& newest = replica.protocol().configuration();
+  return applied == nullptr || *applied != newest || newest.is_joint();
+}
+
+struct MemberChanges::Pending {
+  AdminRequest request;
+  OnReply on_reply;
+  model::LogIndex upto;  // what a member that is to vote or to lead must have
+  base::Instant deadline;
+  std::set<model::NodeId> silent;
+  std::size_t waiting = 0;
+  bool is_pinned = false;
+};
+
+MemberChanges::MemberChanges(Parts parts, Ask ask)
+    : parts_(parts), ask_(std::move(ask)), look_again_(parts.executor.make_timer([this] {
+        for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
+          ask_all(each);
+        }
+      })) {}
+
+void MemberChanges::stop() {
+  look_again_->disarm();
+  for (const std::shared_ptr<Pending>& each : std::exchange(delayed_, {})) {
+    each->on_reply(base::fail(base::ErrorCode::shutting_down));
+  }
+}
+
+replica::Replica* MemberChanges::leading() const {
+  replica::Replica* replica = parts_.store.find(parts_.shard);
+  return replica != nullptr && replica->leads() ? replica : nullptr;
+}
+
+void MemberChanges::carry_out(const AdminRequest& request, OnReply on_reply) {
+  if (request.op == AdminOp::member_add || request.op == AdminOp::join) {
+    add(request, std::move(on_reply));
+    return;
+  }
+  const replica::Replica& replica = *leading();
+  const model::Configuration& now = replica.protocol().configuration();
+  const model::Member* member = find_name(now, request.name);
+  if (member == nullptr) {
+    on_reply(base::fail(base::ErrorCode::not_found, "no member is named '" + request.name + "'"));
+    return;
+  }
+  auto pending = std::make_shared<Pending>();
+  pending->request = request;
+  // A joint configuration may be the controller's doing; judge() waits for its end.
+  if (request.op != AdminOp::transfer && !(now.is_joint() && manages_voters())) {
+    if (auto target = target_of(*pending, *member); !target.has_value()) {
+      on_reply(std::unexpected(std::move(target).error()));
+      return;
+    }
+  }
+  pending->on_reply = std::move(on_reply);
+  pending->upto = replica.protocol().commit_index();
+  pending->deadline = parts_.executor.now() + kPatience;
+  ask_all(pending);
+}
+
+base::Result<replica::Target> MemberChanges::target_of(const Pending& pending,
+                                                       const model::Member& member) const {
+  const model::Configuration& now = leading()->protocol().configuration();
+  if (pending.request.op == AdminOp::member_promote) {
+    // The controller may have been faster than a script that adds a node and promotes it.
+    const bool is_done = manages_voters() && !now.is_joint() &&
+                         protocol::find_member(now.voters, member.id) != nullptr;
+    return is_done ? std::make_shared<const model::Configuration>(now)
+                   : replica::with_promoted(now, member.id);
+  }
+  OSTRAKA_ASSIGN(const replica::Target target, replica::without(now, member.id));
+  const model::NodeId successor =
+      manages_voters() ? voters_->successor_of(member.id, pending.silent) : model::NodeId();
+  return successor.is_none() ? target : replica::with_promoted(*target, successor);
+}
+
+void MemberChanges::ask_all(const std::shared_ptr<Pending>& pending) {
+  const replica::Replica* replica = leading();
+  if (replica == nullptr) {
+    pending->on_reply(base::fail(base::ErrorCode::not_leader));
+    return;
+  }
+  const std::vector<model::Member> members = all_members(replica->protocol().configuration());
+  pending->silent.clear();
+  pending->waiting = members.size();
+  for (const model::Member& member : members) {
+    const auto heard = [this, alive = std::weak_ptr<bool>(alive_), pending,
+                        id = member.id](const base::Result<std::string>& answer) {
+      if (!answer.has_value()) {
+        pending->silent.insert(id);
+      }
+      if (--pending->waiting == 0 && !alive.expired()) {
+        judge(pending);
+      }
+    };
+    if (member.id == parts_.self) {
+      heard(std::string());
+    } else {
+      ask_(member.id, heard);
+    }
+  }
+}
+
+// Anything may have changed since the members were asked.
+void MemberChanges::judge(const std::shared_ptr<Pending>& pending) {
+  replica::Replica* replica = leading();
+  if (replica == nullptr) {
+    pending->on_reply(base::fail(base::ErrorCode::not_leader));
+    return;
+  }
+  const model::Configuration& now = replica->protocol().configuration();
+  const model::Member* member = find_name(now, pending->request.name);
+  if (member == nullptr) {
+    pending->on_reply(base::fail(base::ErrorCode::not_found, "the member was removed meanwhile"));
+    return;
+  }
+  std::string why = obstacle(*pending, *member, *replica);
+  const bool must_wait = !why.empty() || (manages_voters() && is_membership_changing(*replica));
+  if (must_wait && parts_.executor.now() < pending->deadline) {
+    delayed_.push_back(pending);
+    look_again_->arm(parts_.executor.now() + kAskAgain);
+    return;
+  }
+  if (!why.empty()) {
+    pending->on_reply(std::unexpected(refusal(std::move(why))));
+    return;
+  }
+  if (pending->request.op == AdminOp::transfer) {
+    transfer(*pending, *member);
+  } else if (pending->request.op == AdminOp::member_promote && manages_voters() &&
+             !pending->is_pinned) {
+    pin(pending, member->id);
+  } else {
+    change(*pending, *member);
+  }
+}
+
+// Before the promotion, so that the controller never sees this voter without its pin.
+void MemberChanges::pin(const std::shared_ptr<Pending>& pending, model::NodeId voter) {
+  voters_->pin(voter, [this, alive = std::weak_ptr<bool>(alive_), pending](base::Status pinned) {
+    if (alive.expired()) {
+      return;
+    }
+    if (!pinned.has_value()) {
+      pending->on_reply(std::unexpected(std::move(pinned).error()));
+      return;
+    }
+    pending->is_pinned = true;
+    ask_all(pending);
+  });
+}
+
+// Empty when nothing is in the way.
+std::string MemberChanges::obstacle(const Pending& pending, const model::Member& member,
+                                    const replica::Replica& replica) const {
+  if (pending.request.op != AdminOp::member_remove && member.id != parts_.self) {
+    std::string why = pending.silent.contains(member.id)
+                          ? not_there(member.name)
+                          : lag_of(member, pending.upto, replica.protocol().status());
+    if (!why.empty()) {
+      return why;
+    }
+  }
+  const model::Configuration& now = replica.protocol().configuration();
+  if (pending.request.op == AdminOp::transfer) {
+    return {};
+  }
+  const base::Result<replica::Target> target = target_of(pending, member);
+  const std::string why = target.has_value() ? objection_to(now, **target, pending.silent) : "";
+  return why.empty() && pending.request.op == AdminOp::member_remove && need_
+             ? need_(member, pending.silent)
+             : why;
+}
+
+void MemberChanges::change(Pending& pending, const model::Member& member) {
+  const model::Configuration& now = leading()->protocol().configuration();
+  base::Result<replica::Target> target = target_of(pending, member);
+  if (!target.has_value()) {
+    pending.on_reply(std::unexpected(std::move(target).error()));
+    return;
+  }
+  if (**target == now && !is_membership_changing(*leading())) {
+    pending.on_reply(std::string());
+    return;
+  }
+  commit(*target, std::move(pending.on_reply));
+}
+
+void MemberChanges::transfer(Pending& pending, const model::Member& member) {
+  const model::Configuration& now = leading()->protocol().configuration();
+  if (std::ranges::find(now.voters, member.id, &model::Member::id) == now.voters.end()) {
+    pending.on_reply(std::unexpected(refusal(fmt::format(
+        "'{0}' is a learner: promote it first ('ostraka member promote {0}')", member.name))));
+    return;
+  }
+  if (member.id == parts_.self) {
+    pending.on_reply(std::string());
+    return;
+  }
+  leading()->transfer_leadership(
+      member.id, [done = std::move(pending.on_reply)](base::Status status) mutable {
+        done(status.has_value() ? base::Result<std::string>(std::string())
+                                : std::unexpected(std::move(status).error()));
+      });
+}
+
+void MemberChanges::add(const AdminRequest& request, OnReply on_reply) {
+  const model::Configuration& now = leading()->protocol().configuration();
+  if (!is_valid_name(request.name) || !is_valid_address(request.address)) {
+    on_reply(base::fail(base::ErrorCode::invalid_argument, "a member needs a name and HOST:PORT"));
+    return;
+  }
+  if (const model::Member* known = find_name(now, request.name)) {
+    const bool same = known->incarnation.is_none() ? known->peer_address == request.address
+                                                   : known->incarnation == request.incarnation;
+    if (request.op != AdminOp::join || !same) {
+      on_reply(base::fail(base::ErrorCode::already_exists,
+                          "a member is named '" + request.name +
+                              "' already: remove it first, or take another name"));
+      return;
+    }
+    model::Member announced = *known;
+    announced.incarnation = request.incarnation;
+    commit(with_member(now, announced), std::move(on_reply));
+    return;
+  }
+  const model::NodeId id = replica::next_node_id(now);
+  if (id.value() > kNodeIdMax) {
+    on_reply(base::fail(base::ErrorCode::too_large, "node identifiers are used up"));
+    return;
+  }
+  base::Result<replica::Target> target =
+      replica::with_learner(now, {.id = id,
+                                  .incarnation = request.incarnation,
+                                  .name = request.name,
+                                  .peer_address = request.address});
+  if (!target.has_value()) {
+    on_reply(std::unexpected(std::move(target).error()));
+    return;
+  }
+  commit(*target, std::move(on_reply));
+}
+
+void MemberChanges::commit(std::shared_ptr<const model::Configuration> target, OnReply on_reply) {
+  const bool joint =
+      protocol::difference(leading()->protocol().configuration().voters, target->voters) > 1;
+  leading()->change_membership(
+      std::move(target), joint, [done = std::move(on_reply)](base::Status status) mutable {
+        if (status.has_value()) {
+          done(std::string());
+          return;
+        }
+        if (status.error().code == base::ErrorCode::membership_pending) {
+          status.error().context = "one at a time, ask again when it is done";
+        }
+        done(std::unexpected(std::move(status).error()));
+      });
+}
+
+void MemberChanges::announce(model::NodeId node, model::Incarnation incarnation) {
+  const replica::Replica* replica = leading();
+  if (replica == nullptr || incarnation.is_none()) {
+    return;
+  }
+  const model::Configuration& now = replica->protocol().configuration();
+  for (const model::Member& member : all_members(now)) {
+    if (member.id == node && member.incarnation.is_none()) {
+      model::Member announced = member;
+      announced.incarnation = incarnation;
+      // A refusal (another change is pending) is met by the next call.
+      commit(with_member(now, announced), [](const base::Result<std::string>&) {});
+      return;
+    }
+  }
+}
+
+}  // namespace ostraka::cluster

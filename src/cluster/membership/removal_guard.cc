@@ -1,0 +1,126 @@
+#include "cluster/membership/removal_guard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+struct Removal {
+  const model::Member& member;
+  bool is_silent = false;
+  std::set<model::NodeId> staying = {};  // other members that answer
+};
+
+bool votes(const placement::ShardPicture& shard, model::NodeId node) {
+  return std::ranges::any_of(shard.replicas, [node](const placement::ReplicaPicture& replica) {
+    return replica.voter && replica.node == node;
+  });
+}
+
+std::string need_of_appointed(const Removal& removal, const model::ShardRecord& record) {
+  const auto stays = [&removal](model::NodeId node) { return removal.staying.contains(node); };
+  const model::Appointment& appointment = *record.appointment;
+  // An in-sync replica may have asked to continue alone just before it fell silent. That request
+  // can still commit after this check, and the removal would then take the only complete replica.
+  if (removal.is_silent && appointment.names(removal.member.id) &&
+      !model::has_mode(appointment.rules, model::BackupMode::protection)) {
+    return fmt::format("'{}' is still an in-sync replica of shard {}", removal.member.name,
+                       record.id.value());
+  }
+  // Only the primary and its backups have every write. While the member answers, they can change.
+  if (removal.is_silent &&
+      (stays(appointment.primary) || std::ranges::any_of(appointment.backups, stays))) {
+    return {};
+  }
+  return fmt::format("'{}' has a copy of shard {}, whose copies are appointed", removal.member.name,
+                     record.id.value());
+}
+
+std::string need_of_consensus(const Removal& removal, const placement::ShardPicture& shard,
+                              std::size_t replicas_wanted) {
+  if (shard.leader.is_none()) {  // the picture then counts every holder as a voter
+    return fmt::format("'{}' has a copy of shard {}, which has no leader", removal.member.name,
+                       shard.id.value());
+  }
+  const auto voters = std::ranges::count(shard.replicas, true, &placement::ReplicaPicture::voter);
+  const auto left = std::ranges::count_if(shard.replicas, [&removal](const auto& replica) {
+    return replica.voter && removal.staying.contains(replica.node);
+  });
+  if (votes(shard, removal.member.id) && 2 * left <= voters) {
+    return fmt::format("without '{}' shard {} would have {} of its {} copies, which is no majority",
+                       removal.member.name, shard.id.value(), left, voters);
+  }
+  // In a joint configuration the picture has the voters of both halves, and each needs a majority.
+  if (votes(shard, removal.member.id) && replicas_wanted > 1 &&
+      std::cmp_greater_equal(2 * (voters - left), replicas_wanted)) {
+    return fmt::format("the voters of shard {} are changing, and it needs '{}' for a majority",
+                       shard.id.value(), removal.member.name);
+  }
+  // The picture is up to a second old, and a change of voters may be under way.
+  if (voters == 1 || replicas_wanted == 1) {
+    return fmt::format("'{}' may be about to hold the only replica of shard {}",
+                       removal.member.name, shard.id.value());
+  }
+  // For the same reason each learner may have replaced a voter that stays.
+  const auto gone = std::ranges::count_if(shard.replicas, [&removal](const auto& replica) {
+    return !removal.staying.contains(replica.node);
+  });
+  if (gone > voters - left && 2 * gone >= voters) {
+    return fmt::format(
+        "the voters of shard {} may be changing, and it may need '{}' for a majority",
+        shard.id.value(), removal.member.name);
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string removal_objection(const model::Member& member, const model::Directory& directory,
+                              const placement::Picture& picture,
+                              const std::set<model::NodeId>& silent, base::Duration silence) {
+  Removal removal{.member = member, .is_silent = silent.contains(member.id)};
+  if (removal.is_silent && silence >= kSilenceOfALostNode) {
+    return {};
+  }
+  for (const placement::NodePicture& node : picture.nodes) {
+    if (node.id != member.id && !silent.contains(node.id)) {
+      removal.staying.insert(node.id);
+    }
+  }
+  // The directory names a holder before any group admits it.
+  std::map<model::ShardId, const model::ShardRecord*> held;
+  for (const model::ShardRecord& record : directory.shards) {
+    if (std::ranges::find(record.holders, member.id, &model::Holder::node) !=
+        record.holders.end()) {
+      held[record.id] = &record;
+    }
+  }
+  for (const placement::ShardPicture& shard : picture.shards) {
+    const auto record = held.find(shard.id);
+    const auto keyspace =
+        std::ranges::find(directory.keyspaces, shard.keyspace, &model::KeyspaceRecord::id);
+    if (record == held.end() || keyspace == directory.keyspaces.end()) {
+      continue;
+    }
+    const std::string need = record->second->appointment
+                                 ? need_of_appointed(removal, *record->second)
+                                 : need_of_consensus(removal, shard, keyspace->replicas);
+    if (need.empty()) {
+      continue;
+    }
+    return removal.is_silent
+               ? fmt::format(
+                     "{}: start it; if it is lost for good, ask again when it has been "
+                     "silent for {} s",
+                     need, kSilenceOfALostNode.as_milliseconds() / 1000)
+               : fmt::format("{}: 'ostraka node remove {}' moves its copies away first", need,
+                             member.name);
+  }
+  return {};
+}
+
+}  // namespace ostraka::cluster

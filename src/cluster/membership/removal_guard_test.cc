@@ -1,0 +1,100 @@
+#include "cluster/membership/removal_guard.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <initializer_list>
+#include <memory>
+#include <string>
+
+namespace ostraka::cluster {
+namespace {
+
+// Node 3 is to be removed from a cluster of five, of which node 4 is lost.
+class RemovalGuard : public ::testing::Test {
+ protected:
+  void describe(std::uint8_t replicas, std::initializer_list<std::uint32_t> voters) {
+    directory_.keyspaces.emplace_back().replicas = replicas;
+    directory_.shards.emplace_back();
+    picture_.shards.emplace_back().leader = model::NodeId(*voters.begin());
+    for (std::uint32_t id = 1; id <= 5; ++id) {
+      picture_.nodes.push_back({.id = model::NodeId(id)});
+      directory_.shards[0].holders.emplace_back().node = model::NodeId(id);
+    }
+    for (const std::uint32_t id : voters) {
+      picture_.shards[0].replicas.push_back({.node = model::NodeId(id)});
+    }
+  }
+  [[nodiscard]] std::string objection() const {
+    model::Member member;
+    member.id = model::NodeId(3);
+    return removal_objection(member, directory_, picture_, {model::NodeId(4)}, {});
+  }
+
+  model::Directory directory_;
+  placement::Picture picture_;
+};
+
+TEST_F(RemovalGuard, AllowsTwoOfFiveVotersToGo) {
+  describe(5, {1, 2, 3, 4, 5});
+  EXPECT_EQ(objection(), "");
+}
+
+TEST_F(RemovalGuard, KeepsAMajorityInBothHalvesOfAJointConfiguration) {
+  describe(3, {1, 2, 3, 4, 5});
+  EXPECT_THAT(objection(), ::testing::HasSubstr("are changing"));
+}
+
+TEST_F(RemovalGuard, CountsALostLearnerAsAVoterSinceItMayHaveBeenPromoted) {
+  describe(3, {1, 2, 3});
+  ASSERT_EQ(objection(), "");
+  picture_.shards[0].replicas.push_back({.node = model::NodeId(4), .voter = false});
+  EXPECT_THAT(objection(), ::testing::HasSubstr("may be changing"));
+}
+
+TEST_F(RemovalGuard, DoesNotGuessTheVotersOfAShardWithoutALeader) {
+  describe(5, {1, 2, 3, 4, 5});
+  picture_.shards[0].leader = {};
+  EXPECT_THAT(objection(), ::testing::HasSubstr("has no leader"));
+}
+
+TEST_F(RemovalGuard, KeepsAHolderThatMayBecomeTheOnlyVoter) {
+  describe(1, {1});
+  EXPECT_THAT(objection(), ::testing::HasSubstr("about to hold the only replica"));
+}
+
+// Node 4 has been silent for a short time and holds a replica of a shard with a primary.
+class RemovalOfASilentHolder : public RemovalGuard {
+ protected:
+  [[nodiscard]] std::string objection(const model::Replication& rules, std::uint32_t primary,
+                                      std::uint32_t backup) {
+    directory_ = {};
+    picture_ = {};
+    describe(3, {1, 2, 4});
+    directory_.shards[0].appointment = {std::make_shared<const model::Appointment>(
+        model::Appointment{.primary = model::NodeId(primary),
+                           .backups = {model::NodeId(backup)},
+                           .rules = rules})};
+    model::Member member;
+    member.id = model::NodeId(4);
+    return removal_objection(member, directory_, picture_, {member.id}, {});
+  }
+};
+
+// Its request to continue alone may be in the home shard's log already.
+TEST_F(RemovalOfASilentHolder, WaitsUntilTheShardHasGoneOnWithoutIt) {
+  const model::Replication chain{.kind = model::ReplicationKind::chain};
+  EXPECT_THAT(objection(chain, 4, 1), ::testing::HasSubstr("in-sync replica"));
+  EXPECT_THAT(objection(chain, 1, 4), ::testing::HasSubstr("in-sync replica"));
+  EXPECT_EQ(objection(chain, 1, 2), "");
+}
+
+TEST_F(RemovalOfASilentHolder, DoesNotWaitInAModeInWhichNoReplicaContinuesAlone) {
+  const model::Replication protection{.kind = model::ReplicationKind::primary_backup,
+                                      .mode = model::BackupMode::protection};
+  EXPECT_EQ(objection(protection, 1, 4), "");
+}
+
+}  // namespace
+}  // namespace ostraka::cluster

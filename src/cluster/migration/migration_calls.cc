@@ -1,0 +1,241 @@
+// What a run of the mover asks of the directory, of gates and of shards with pieces.
+#include "base/assert.h"
+#include "cluster/migration/migration_run.h"
+#include "codec/position.h"
+#include "router/shard_walk.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr std::uint32_t kPieceBytes = std::uint32_t{256} << 10;
+constexpr std::size_t kGatesAtOnce = 64;
+// A shard of the target is being split, or has too much to do.
+constexpr base::Duration kPutAgain = base::Duration::milliseconds(20);
+constexpr unsigned kPutAttemptsMax = 250;
+
+base::Error outdated() {
+  return {base::ErrorCode::stale_epoch, "another run has taken over, or the database was emptied"};
+}
+
+}  // namespace
+
+struct MoverRun::GateWalk {
+  model::KeyspaceId keyspace;
+  codec::GateOrder order;
+  std::function<void(const Gates&)> then;
+  router::ShardWalk shards;
+  std::size_t open_calls = 0;
+  Gates gates = {};
+};
+
+void MoverRun::write(Writing what, Then then) {
+  parts_.directory.read([this, weak = weak_from_this(), what,
+                         next = std::move(then)](base::Result<ReadDirectory> now) {
+    if (weak.expired()) {
+      return;
+    }
+    const base::Result<DirectoryChange> change =
+        now.has_value() ? change_of(*now, what) : std::unexpected(now.error());
+    if (!change.has_value()) {
+      fail(change.error());
+      return;
+    }
+    parts_.directory.change(*now, *change, [this, weak, what, next](const base::Status& status) {
+      if (weak.expired()) {
+        return;
+      }
+      written_at_ = parts_.executor.now();
+      if (status.has_value()) {
+        after({}, next);
+      } else if (status.error().code == base::ErrorCode::stale_epoch) {
+        after({}, [this, what, next] { write(what, next); });
+      } else {
+        fail(status.error());
+      }
+    });
+  });
+}
+
+// Of all who have read one version of the directory one can write: so that is an epoch, and above
+// all earlier ones.
+base::Result<DirectoryChange> MoverRun::change_of(const ReadDirectory& now, Writing what) {
+  const auto found = std::ranges::find(now.directory.keyspaces, cut_, &model::KeyspaceRecord::id);
+  if (found == now.directory.keyspaces.end() || found->progress.empty()) {
+    return std::unexpected(outdated());
+  }
+  const std::optional<codec::MoveProgress> stored = codec::decode_progress(found->progress);
+  if (!stored.has_value()) {
+    return base::fail(base::ErrorCode::corruption, "what the directory says of its move");
+  }
+  if (what == Writing::claim) {
+    phase_ = found->phase;
+    progress_ = *stored;
+    progress_.epoch = now.version;
+    progress_.attempt = stored->attempt == 0 ? now.version : stored->attempt;
+  } else if (stored->epoch != progress_.epoch) {
+    return std::unexpected(outdated());
+  }
+  DirectoryChange change;
+  if (what != Writing::drop) {
+    model::KeyspaceRecord record = *found;
+    record.phase = phase_;
+    record.progress = what == Writing::end ? std::string() : codec::encode_progress(progress_);
+    change.put(record);
+    return change;
+  }
+  OSTRAKA_ASSERT(goes_home(phase_) != progress_.is_taken_back,
+                 "a database's shards are dropped only when the home shard serves it");
+  change.remove(cut_);
+  for (const model::ShardRecord& shard : now.directory.shards) {
+    if (shard.bounds.keyspace == cut_) {
+      change.remove(shard.id);
+    }
+  }
+  return change;
+}
+
+void MoverRun::set_gates(model::KeyspaceId keyspace, codec::GateState state, std::uint64_t round,
+                         std::function<void(const Gates&)> then) {
+  OSTRAKA_ASSERT(progress_.epoch != 0 && progress_.attempt != 0,
+                 "a run claims its epoch in the directory before it changes a gate");
+  const codec::GateOrder order{.state = state,
+                               .epoch = progress_.epoch,
+                               .attempt = progress_.attempt,
+                               .round = round,
+                               .log_time_ms = source_time_ms_,
+                               .moment = source_moment_};
+  walk_gates(std::make_shared<GateWalk>(GateWalk{.keyspace = keyspace,
+                                                 .order = order,
+                                                 .then = std::move(then),
+                                                 .shards = {parts_.router.map(), keyspace}}));
+}
+
+void MoverRun::walk_gates(const std::shared_ptr<GateWalk>& walk) {
+  while (walk->open_calls < kGatesAtOnce && walk->shards.has_next()) {
+    ++walk->open_calls;
+    calls_.write(codec::set_gate_command(walk->keyspace, walk->shards.take(), walk->order),
+                 on_success([this, walk](const std::string& answer) { on_gate(walk, answer); }));
+  }
+  if (walk->open_calls == 0) {
+    walk->then(walk->gates);
+  }
+}
+
+void MoverRun::on_gate(const std::shared_ptr<GateWalk>& walk, const std::string& answer) {
+  const std::optional<codec::GateReport> report = codec::read_gate_report(answer);
+  if (!report.has_value()) {
+    fail(outdated());
+    return;
+  }
+  OSTRAKA_ASSERT(walk->open_calls > 0, "each gate answers once");
+  Gates& all = walk->gates;
+  all.is_any_open = all.is_any_open || report->state == codec::GateState::open;
+  all.is_any_spoiled = all.is_any_spoiled || report->is_spoiled;
+  all.are_drained = all.are_drained && report->is_drained;
+  all.round = std::max(all.round, report->round);
+  all.log_time_ms = std::max(all.log_time_ms, report->log_time_ms);
+  all.moment = std::max(all.moment, report->moment);
+  walk->shards.note_end(report->upper);
+  --walk->open_calls;
+  walk_gates(walk);
+}
+
+void MoverRun::read_page() {
+  const codec::PiecesWish wish{.epoch = progress_.epoch,
+                               .pass = progress_.pass,
+                               .bytes = kPieceBytes,
+                               .cursor = progress_.cursor};
+  calls_.read(codec::pieces_of_command(source(), progress_.position, wish),
+              on_success([this, asked_at = parts_.executor.now()](const std::string& answer) {
+                const auto page =
+                    std::make_shared<Page>(Page{.answer = answer, .asked_at = asked_at});
+                std::optional<codec::PiecePage> content = codec::read_piece_page(page->answer);
+                if (!content.has_value()) {
+                  fail(outdated());
+                  return;
+                }
+                page->content = *std::move(content);
+                put_page(page);
+              }));
+}
+
+// One command for each shard, with the pieces of each key in their order.
+void MoverRun::put_page(const std::shared_ptr<Page>& page) {
+  std::map<model::ShardId, codec::CommandBuilder> commands;
+  std::string position;
+  for (const codec::Piece& piece : page->content.pieces) {
+    position.clear();
+    codec::append_position(position, partition_, piece.key);
+    const model::ShardRecord* const shard = parts_.router.map().find(target(), position);
+    commands[shard == nullptr ? model::kHomeShard : shard->id].add(
+        codec::put_piece_operation(target(), progress_.epoch, piece));
+  }
+  OSTRAKA_ASSERT(page->open_calls == 0, "a page is resent only after all its answers");
+  page->goes_again = false;
+  page->open_calls = commands.size();
+  for (auto& [shard, command] : commands) {
+    calls_.write(command.take(), [this, page](const auto& answer) { on_put(page, answer); });
+  }
+  if (commands.empty()) {
+    on_page(page);
+  }
+}
+
+// It does no harm that other shards get the same page twice.
+void MoverRun::on_put(const std::shared_ptr<Page>& page, const base::Result<std::string>& answer) {
+  if (has_ended_) {
+    return;
+  }
+  if (answer.has_value() &&
+      answer->find_first_not_of(static_cast<char>(codec::ValueKind::ok)) != std::string::npos) {
+    fail(outdated());
+    return;
+  }
+  if (!answer.has_value() &&
+      (base::certainty_of(answer.error().code) != base::Certainty::definite ||
+       page->attempts == kPutAttemptsMax)) {
+    fail(answer.error());
+    return;
+  }
+  page->goes_again = page->goes_again || !answer.has_value();
+  if (--page->open_calls > 0) {
+    return;
+  }
+  if (page->goes_again) {
+    ++page->attempts;
+    after(kPutAgain, [this, page] { put_page(page); });
+  } else {
+    on_page(page);
+  }
+}
+
+RouterCalls::OnAnswer MoverRun::on_success(std::function<void(const std::string&)> then) {
+  return [this, next = std::move(then)](const base::Result<std::string>& answer) {
+    if (!has_ended_) {
+      answer.has_value() ? next(*answer) : fail(answer.error());
+    }
+  };
+}
+
+void MoverRun::after(base::Duration pause, Then then) {
+  OSTRAKA_ASSERT(!after_pause_, "a move takes one step at a time");
+  after_pause_ = std::move(then);
+  timer_->arm(parts_.executor.now() + std::max(pause, base::Duration()));
+}
+
+void MoverRun::tell(const std::string& what) {
+  parts_.log.write(LogLevel::info, fmt::format("database {}: {}", database_, what));
+}
+
+void MoverRun::fail(const base::Error& error) {
+  has_ended_ = true;
+  tell("its move is interrupted, and will go on: " + error.to_string());
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,69 @@
+#include "cluster/migration/migration_manager.h"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace ostraka::cluster {
+namespace {
+
+// Behind a run that has failed; twice as long behind each next one that has copied nothing.
+constexpr base::Duration kRunPause = base::Duration::milliseconds(25);
+constexpr unsigned kRunPauseDoublingsMax = 6;
+
+}  // namespace
+
+void Mover::look(bool leads) {
+  const router::ShardMap& map = parts_.router.map();
+  // A run that has dropped its keyspace has nothing more to do.
+  std::erase_if(moves_, [&](const auto& each) {
+    const model::KeyspaceRecord* const record = map.keyspace(each.first);
+    return !leads || record == nullptr || record->progress.empty();
+  });
+  const base::Instant now = parts_.executor.now();
+  for (std::uint32_t number = 0; leads && number < router::kWholeDatabases; ++number) {
+    const model::KeyspaceRecord* const record = map.database(number);
+    if (record == nullptr || record->progress.empty()) {
+      continue;
+    }
+    Move& move = moves_[record->id];
+    if (move.run != nullptr && move.run->has_ended()) {
+      move.failures =
+          move.run->has_copied() ? 0 : std::min(move.failures + 1, kRunPauseDoublingsMax);
+      move.next_at = now + kRunPause * (std::int64_t{1} << move.failures);
+      move.run.reset();
+    }
+    if (move.run == nullptr && now >= move.next_at) {
+      move.run = std::make_shared<MoverRun>(parts_, *record);
+      move.run->start();
+    }
+  }
+}
+
+base::Status check_gates(const model::Directory& directory, model::ShardId shard, bool merges) {
+  const auto record = std::ranges::find(directory.shards, shard, &model::ShardRecord::id);
+  const bool is_refused =
+      record != directory.shards.end() &&
+      std::ranges::any_of(directory.keyspaces, [&](const model::KeyspaceRecord& keyspace) {
+        return keyspace.id == record->bounds.keyspace &&
+               (merges ? keyspace.phase != model::CutPhase::serving : goes_home(keyspace.phase));
+      });
+  return is_refused ? base::fail(base::ErrorCode::busy, "its database is being moved")
+                    : base::Status();
+}
+
+void spare_moving(placement::Picture& picture) {
+  for (model::KeyspaceRecord& keyspace : picture.keyspaces) {
+    if (keyspace.phase == model::CutPhase::serving) {
+      continue;
+    }
+    for (placement::ShardPicture& shard : picture.shards) {
+      shard.restless = shard.restless || shard.keyspace == keyspace.id;  // not to be merged
+    }
+    if (goes_home(keyspace.phase)) {
+      keyspace.split_bytes = 0;
+      keyspace.split_ops = 0;
+    }
+  }
+}
+
+}  // namespace ostraka::cluster

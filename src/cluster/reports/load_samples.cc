@@ -1,0 +1,142 @@
+#include "cluster/reports/load_samples.h"
+
+#include "codec/operation.h"
+#include "codec/position.h"
+#include "codec/transaction.h"
+
+#include <algorithm>
+#include <vector>
+
+namespace ostraka::cluster {
+
+void LoadSample::take(base::ByteView command, model::Partition partition) {
+  codec::CommandReader reader(command);
+  codec::Operation operation;
+  do {
+    if (!reader.next(operation).value_or(false)) {
+      return;
+    }
+  } while (codec::has_no_key(operation.code));
+  if (operation.key.empty() || codec::is_about_shard(operation.code)) {
+    return;
+  }
+  keep(operation.key, partition);
+}
+
+void LoadSample::keep(base::ByteView key, model::Partition partition) {
+  std::string& place = positions_[taken_++ % kKept];
+  place.clear();
+  codec::append_position(place, partition, key);
+}
+
+void LoadSample::note_write(base::ByteView command, model::Partition partition) {
+  codec::CommandReader reader(command);
+  std::uint64_t keys = 0;
+  if (reader.operation_count() > 1) {
+    for (codec::Operation operation; reader.next(operation).value_or(false);) {
+      // The steps of transactions and the copying of a database are no load of clients.
+      if (operation.key.empty() || codec::is_step(operation.code) ||
+          codec::is_about_shard(operation.code) || operation.code == codec::OpCode::put_piece) {
+        continue;
+      }
+      ++keys;
+      if (++seen_ % kEvery == 0) {
+        keep(operation.key, partition);
+      }
+    }
+  }
+  if (keys == 0) {
+    note(command, partition);
+  } else {
+    further_keys_ += keys - 1;
+  }
+}
+
+void LoadSample::note_key(base::ByteView key, model::Partition partition) {
+  std::string& place = drawn_[draws_++ % kDraws];
+  place.clear();
+  codec::append_position(place, partition, key);
+}
+
+std::optional<std::string> LoadSample::middle_of_keys(const model::ShardBounds& bounds) const {
+  std::vector<std::string> held;
+  for (std::size_t i = 0; i < std::min(draws_, kDraws); ++i) {
+    if (bounds.holds(drawn_[i])) {
+      held.push_back(drawn_[i]);
+    }
+  }
+  if (held.size() < kDraws) {
+    return std::nullopt;
+  }
+  std::ranges::sort(held);
+  std::string cut(codec::cut_before(bounds.partition, held[kDraws / 2]));
+  return cut > bounds.lower ? std::optional(std::move(cut)) : std::nullopt;
+}
+
+std::vector<base::ByteView> LoadSample::asked_within(const model::ShardBounds& bounds) const {
+  constexpr std::size_t kEnough = 64;
+  std::vector<base::ByteView> held;
+  for (std::size_t i = 0; i < std::min(taken_, kKept); ++i) {
+    if (bounds.holds(positions_[i])) {
+      held.push_back(positions_[i]);
+    }
+  }
+  if (held.size() < kEnough) {
+    return {};
+  }
+  std::ranges::sort(held);
+  return held;
+}
+
+std::optional<std::string> LoadSample::hot_key(const model::ShardBounds& bounds) const {
+  const std::vector<base::ByteView> held = asked_within(bounds);
+  if (held.empty()) {
+    return std::nullopt;
+  }
+  const base::ByteView median = held[held.size() / 2];  // whatever has more than half is there
+  const base::ByteView key = codec::key_at(bounds.partition, median);
+  const auto half = std::ssize(held) / 2;
+  if (std::ranges::count(held, median) > half) {
+    return std::string(key);
+  }
+  const auto tag_at = [&bounds](base::ByteView position) {
+    return codec::cut_before(bounds.partition, position);
+  };
+  if (codec::tag_of(key) != key && std::ranges::count(held, tag_at(median), tag_at) > half) {
+    return "{" + std::string(codec::tag_of(key)) + "}*";
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> LoadSample::cut(const model::ShardBounds& bounds, bool is_large) const {
+  if (is_large) {
+    const std::optional<std::string> by_keys = middle_of_keys(bounds);
+    return by_keys.has_value() ? by_keys : middle(bounds);
+  }
+  // Where the load cannot be halved, halving the keys would be done again and again, for nothing.
+  return asked_within(bounds).empty() ? middle_of_keys(bounds) : middle(bounds);
+}
+
+std::optional<std::string> LoadSample::middle(const model::ShardBounds& bounds) const {
+  const std::vector<base::ByteView> held = asked_within(bounds);
+  // The first key behind the middle one, or the middle one itself: whichever leaves less on the
+  // larger side.
+  std::optional<std::string> best;
+  std::size_t least = held.size() * 3 / 4;  // a cut that leaves more on one side is none
+  for (const base::ByteView candidate : held) {
+    std::string cut(codec::cut_before(bounds.partition, candidate));
+    if (cut <= bounds.lower) {
+      continue;
+    }
+    const auto below = static_cast<std::size_t>(
+        std::ranges::lower_bound(held, base::ByteView(cut)) - held.begin());
+    const std::size_t larger = std::max(below, held.size() - below);
+    if (below > 0 && larger < least) {
+      least = larger;
+      best = std::move(cut);
+    }
+  }
+  return best;
+}
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,117 @@
+#include "cluster/reports/shard_report.h"
+
+#include "base/hash.h"
+#include "base/planted_bug.h"
+#include "codec/configuration.h"
+
+#include <limits>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+constexpr std::uint8_t kVersion = 1;
+constexpr std::uint8_t kVersionWithUpper = 2;
+constexpr std::uint8_t kVotes = 1;
+constexpr std::uint8_t kIsCurrent = 2;
+constexpr std::uint8_t kAnswers = 4;
+constexpr std::uint8_t kUnfit = 8;  // from kVersionWithUpper on
+constexpr std::size_t kCopyBytesMin = 2;
+
+void read_copies(base::Reader& in, std::vector<ReportedCopy>& copies) {
+  const std::uint64_t count = in.varint();
+  if (count > in.remaining() / kCopyBytesMin) {
+    in.mark_bad();
+    return;
+  }
+  for (std::uint64_t i = 0; i < count; ++i) {
+    const std::uint64_t node = in.varint();
+    const std::uint8_t flags = in.u8();
+    if (node > std::numeric_limits<model::NodeId::rep>::max() ||
+        flags > (kVotes | kIsCurrent | kAnswers | kUnfit)) {
+      in.mark_bad();
+      return;
+    }
+    copies.push_back({.node = model::NodeId(static_cast<model::NodeId::rep>(node)),
+                      .votes = (flags & kVotes) != 0,
+                      .is_current = (flags & kIsCurrent) != 0,
+                      .answers = (flags & kAnswers) != 0,
+                      .unfit = (flags & kUnfit) != 0});
+  }
+}
+
+}  // namespace
+
+bool is_current(const protocol::PeerStatus& peer, const protocol::ProtocolStatus& leader) {
+  constexpr std::uint64_t kLagMax = 2'000;
+  // Who has just entered has nothing, however short the log is; that it needs a snapshot shows only
+  // when it has answered.
+  return planted(base::PlantedBug::node_copies_count_at_once) ||
+         (!peer.match.is_none() && !peer.needs_snapshot &&
+          peer.match + kLagMax >= leader.last_index);
+}
+
+std::uint64_t fingerprint_of(const model::Configuration& configuration) {
+  std::string encoded;
+  codec::encode_configuration(configuration, encoded);
+  return base::hash64(encoded);
+}
+
+std::string encode(const std::vector<ShardReport>& reports, model::ClusterVersion version) {
+  const bool has_upper = version >= model::kClusterVersionMerges;
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(has_upper ? kVersionWithUpper : kVersion);
+  for (const ShardReport& report : reports) {
+    writer.varint(report.shard.value());
+    writer.varint(report.term.value());
+    writer.u64(report.configuration);
+    writer.varint(report.operations);
+    writer.varint(report.epoch.value());
+    writer.varint(report.bytes);
+    writer.bytes(report.split_at);
+    writer.varint(report.copies.size());
+    for (const ReportedCopy& copy : report.copies) {
+      writer.varint(copy.node.value());
+      writer.u8(static_cast<std::uint8_t>(
+          (copy.votes ? kVotes : 0) | (copy.is_current ? kIsCurrent : 0) |
+          (copy.answers ? kAnswers : 0) | (copy.unfit && has_upper ? kUnfit : 0)));
+    }
+    if (has_upper) {
+      writer.u8(report.upper.has_value() ? 1 : 0);
+      writer.bytes(report.upper.value_or(""));
+    }
+  }
+  return out;
+}
+
+base::Result<std::vector<ShardReport>> decode_shard_reports(base::ByteView body) {
+  base::Reader in(body);
+  const std::uint8_t version = in.u8();
+  if (in.ok() && version != kVersion && version != kVersionWithUpper) {
+    return base::fail(base::ErrorCode::format_unknown, "report of shards");
+  }
+  std::vector<ShardReport> reports;
+  while (in.ok() && in.remaining() > 0) {
+    ShardReport& report = reports.emplace_back();
+    report.shard = model::ShardId(in.varint());
+    report.term = model::Term(in.varint());
+    report.configuration = in.u64();
+    report.operations = in.varint();
+    report.epoch = model::Epoch(in.varint());
+    report.bytes = in.varint();
+    report.split_at = in.bytes();
+    read_copies(in, report.copies);
+    if (version == kVersionWithUpper) {
+      const bool is_said = in.u8() != 0;
+      std::string upper(in.bytes());
+      report.upper = is_said ? std::optional(std::move(upper)) : std::nullopt;
+    }
+  }
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::malformed, "report of shards");
+  }
+  return reports;
+}
+
+}  // namespace ostraka::cluster

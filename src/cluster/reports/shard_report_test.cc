@@ -1,0 +1,33 @@
+#include "cluster/reports/shard_report.h"
+
+#include "cluster/reports/node_report.h"
+
+#include <gtest/gtest.h>
+
+namespace ostraka::cluster {
+namespace {
+
+// Such a copy would get a vote, and another one, which has the data, would go for it.
+TEST(ShardReport, WhoHasNothingIsNotCurrentHoweverShortTheLogIs) {
+  protocol::ProtocolStatus leader;
+  leader.last_index = model::LogIndex(40);
+  protocol::PeerStatus peer{.id = model::NodeId(4), .match = {}, .learner = true};
+  EXPECT_FALSE(is_current(peer, leader));
+  peer.match = model::LogIndex(38);
+  EXPECT_TRUE(is_current(peer, leader));
+  peer.needs_snapshot = true;
+  EXPECT_FALSE(is_current(peer, leader));
+}
+
+TEST(NodeReport, KeepsTheOlderFormatUnlessItHasStatelessReplicas) {
+  NodeReport report{.memory = 7, .hot_keys = {{model::ShardId(5), "key"}}};
+  EXPECT_EQ(encode(report).front(), 3);
+  EXPECT_EQ(decode_node_report(encode(report)), report);
+  report.stateless = {model::ShardId(9), model::ShardId(300)};
+  EXPECT_TRUE(is_node_report(encode(report)));
+  EXPECT_EQ(decode_node_report(encode(report)), report);
+  EXPECT_FALSE(decode_node_report(encode(report).substr(0, 10)).has_value());
+}
+
+}  // namespace
+}  // namespace ostraka::cluster

@@ -1,0 +1,310 @@
+#include "cluster/reports/shard_reports.h"
+
+#include "base/hash.h"
+#include "cluster/membership/members.h"
+#include "codec/operation.h"
+#include "codec/result_value.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::cluster {
+namespace {
+
+// Two reports are missing.
+constexpr base::Duration kUnheard = base::Duration::milliseconds(2500);
+// Smaller ones are not worth a draw.
+constexpr std::uint64_t kDrawnFrom = 1U << 20;
+// Of so many reports is the mean of a shard's load: what comes and goes within a second is no
+// reason to move anything.
+constexpr int kMeanOf = 5;
+// Several changes at once, as after the loss of a node, are one frame.
+constexpr base::Duration kCompany = base::Duration::milliseconds(5);
+// The size of a shard changes in its sleep: the engine counts what a checkpoint has written.
+constexpr base::Duration kMeasureAsleep = base::Duration::seconds(30);
+// Told of in one turn: a few milliseconds.
+constexpr std::size_t kAtOnce = 256;
+// Reads and writes a second of a shard, below which no key is called hot: the sample is old then.
+constexpr double kHotFrom = 200;
+constexpr std::size_t kHotKeyBytesMax = 200;
+
+std::uint64_t operations_of(const replica::Counters& counters) {
+  return counters.commands + counters.lease_reads + counters.barrier_reads + counters.local_reads;
+}
+
+ShardReport report_of(model::ShardId shard, const replica::Replica& replica) {
+  const protocol::ProtocolStatus status = replica.status().protocol;  // right in its sleep, too
+  ShardReport report{.shard = shard,
+                     .term = status.term,
+                     .configuration = fingerprint_of(replica.protocol().configuration()),
+                     .copies = {}};
+  const model::Configuration& now = replica.protocol().configuration();
+  for (const model::Member& member : all_members(now)) {
+    // An engine may go on telling of somebody who has left.
+    const auto peer = std::ranges::find(status.peers, member.id, &protocol::PeerStatus::id);
+    const bool is_known = peer != status.peers.end();
+    const bool learns =
+        std::ranges::find(now.learners, member.id, &model::Member::id) != now.learners.end();
+    report.copies.push_back({.node = member.id,
+                             .votes = !learns,
+                             .is_current = is_known && is_current(*peer, status),
+                             .answers = is_known && peer->recently_active,
+                             // A full node would hand leadership back at once, and stall the shard.
+                             .unfit = is_known && (peer->unfit || peer->disk_full)});
+  }
+  // A change that is not committed may be undone: who leaves by it may vote yet, and keeps its
+  // copy.
+  for (const model::Member& member : replica.protocol().possible_members()) {
+    if (std::ranges::find(report.copies, member.id, &ReportedCopy::node) == report.copies.end()) {
+      report.copies.push_back({.node = member.id});
+    }
+  }
+  return report;
+}
+
+}  // namespace
+
+ShardReports::ShardReports(const Parts& parts, OnLeader on_leader)
+    : parts_(parts),
+      on_leader_(std::move(on_leader)),
+      timer_(parts.executor.make_timer([this] { tell(); })) {}
+
+void ShardReports::begin() {
+  if (!std::exchange(active_, true)) {
+    timer_->arm(parts_.executor.now());
+  }
+}
+
+void ShardReports::stop() {
+  active_ = false;
+  timer_->disarm();
+}
+
+void ShardReports::on_change(model::ShardId shard) {
+  if (active_) {
+    changed_.insert(shard);
+    timer_->arm(std::min(parts_.executor.now() + kCompany, round_due_));
+  }
+}
+
+void ShardReports::on_change() {
+  if (active_) {
+    next_ = {};
+    round_due_ = parts_.executor.now() + kCompany;
+    timer_->arm(round_due_);
+  }
+}
+
+std::vector<model::ShardId> ShardReports::take_due() {
+  const base::Instant now = parts_.executor.now();
+  std::set<model::ShardId> due = std::exchange(changed_, {});
+  if (now >= round_due_) {
+    const std::vector<model::ShardId> shards = parts_.store.shards();
+    const auto begin = std::ranges::lower_bound(shards, next_);
+    const auto end = begin + std::min<std::ptrdiff_t>(kAtOnce, shards.end() - begin);
+    due.insert(begin, end);
+    next_ = end == shards.end() ? model::ShardId{} : *end;
+    round_due_ = now + kReportInterval / static_cast<std::int64_t>(shards.size() / kAtOnce + 1);
+  }
+  return {due.begin(), due.end()};
+}
+
+std::vector<ShardReport> ShardReports::led_here(const std::vector<model::ShardId>& among) {
+  const base::Instant now = parts_.executor.now();
+  std::vector<ShardReport> reports;
+  for (const model::ShardId shard : among) {
+    const replica::Replica* const found = parts_.store.find(shard);
+    if (shard == model::kHomeShard || found == nullptr || !found->leads()) {
+      counted_.erase(shard);
+      sleep_.erase(shard);
+      parts_.samples.erase(shard);
+      continue;
+    }
+    const replica::Replica& replica = *found;
+    // It may have been awake since, and fallen asleep right behind a change that nobody has been
+    // told of: an entry, or a member that is there again.
+    const std::uint64_t sleep = replica.asleep() ? replica.counters().sleeps : 0;
+    const bool is_told = std::exchange(sleep_[shard], sleep) == sleep && sleep != 0;
+    if (const auto last = heard_.find(shard); is_told && last != heard_.end() &&
+                                              last->second.leader == parts_.self &&
+                                              now < counted_.at(shard).holds_until) {
+      reports.push_back(last->second.report);  // nothing has changed in its sleep
+      reports.back().operations = 0;
+      continue;
+    }
+    ShardReport& report = reports.emplace_back(report_of(shard, replica));
+    const std::uint64_t operations = operations_of(replica.counters());
+    Count& before = counted_.try_emplace(shard, Count{operations, now}).first->second;
+    const base::Duration passed = now - before.at;
+    const bool counts = passed >= kReportInterval / 2;
+    const bool is_large = measure(shard, report, counts);
+    if (counts) {
+      const std::uint64_t further_keys = parts_.samples[shard].take_further_keys();
+      report.operations = (operations - before.operations + further_keys) * 1000 /
+                          static_cast<std::uint64_t>(passed.as_milliseconds());
+      before = {operations, now};
+    } else if (const auto last = heard_.find(shard); last != heard_.end()) {
+      report.operations = last->second.report.operations;
+    }
+    // One that is too large goes on drawing keys, or it would never be cut.
+    before.holds_until = is_large ? now : now + kMeasureAsleep;
+  }
+  return reports;
+}
+
+// One draw a second: fifteen at once would hold everything up.
+bool ShardReports::measure(model::ShardId shard, ShardReport& report, bool draws) {
+  kv::StateMachine& state = parts_.store.find(shard)->state_machine();
+  const std::optional<model::ShardBounds>& bounds = state.bounds();
+  if (!bounds.has_value()) {
+    return false;
+  }
+  LoadSample& sample = parts_.samples[shard];
+  report.epoch = bounds->epoch;
+  report.upper = bounds->upper;
+  for (const port::FamilyRange& range : kv::ranges_of(shard, *bounds)) {
+    const bool has_values =
+        range.family == port::Family::data || range.family == port::Family::history;
+    report.bytes += has_values ? parts_.engine.approximate_bytes(range) : 0;
+  }
+  if (draws && report.bytes >= kDrawnFrom) {
+    codec::CommandBuilder command;
+    command.add({.code = codec::OpCode::random_key,
+                 .keyspace = bounds->keyspace,
+                 .number = static_cast<std::int64_t>(base::hash64(report.split_at, ++draws_))});
+    std::string results;
+    codec::ResultValue key;
+    if (state.read(command.take(), results).has_value() &&
+        codec::ResultReader(results).next(key).value_or(false) &&
+        key.kind == codec::ValueKind::bytes) {
+      sample.note_key(key.bytes, bounds->partition);
+    }
+  }
+  const std::uint64_t bytes_max = split_bytes_[bounds->keyspace];
+  const bool is_large = bytes_max != 0 && report.bytes > bytes_max;
+  report.split_at = sample.cut(*bounds, is_large).value_or("");
+  return is_large;
+}
+
+std::map<model::ShardId, std::string> ShardReports::hot_keys() const {
+  std::map<model::ShardId, std::string> keys;
+  for (const auto& [shard, heard] : heard_) {
+    if (heard.leader != parts_.self || heard.operations < kHotFrom) {
+      continue;
+    }
+    replica::Replica* const copy = parts_.store.find(shard);
+    const auto sample = parts_.samples.find(shard);
+    if (copy == nullptr || sample == parts_.samples.end() || !copy->state_machine().bounds()) {
+      continue;
+    }
+    if (const auto key = sample->second.hot_key(*copy->state_machine().bounds())) {
+      keys[shard] = key->substr(0, kHotKeyBytesMax);
+    }
+  }
+  return keys;
+}
+
+const HeardShard* ShardReports::lately(model::ShardId shard) const {
+  const auto heard = heard_.find(shard);
+  return heard == heard_.end() || parts_.executor.now() - heard->second.at > kReportAge
+             ? nullptr
+             : &heard->second;
+}
+
+void ShardReports::tell() {
+  const std::vector<ShardReport> reports = led_here(take_due());
+  timer_->arm(round_due_);
+  for (const ShardReport& report : reports) {
+    take(parts_.self, report);
+  }
+  watch_silence();
+  const replica::Replica* home = parts_.store.find(model::kHomeShard);
+  const std::string frame =  // an empty one is a sign of life
+      encode(reports, home == nullptr ? model::kClusterVersionFirst : home->cluster_version());
+  for (const model::Member& member : parts_.store.members()) {
+    if (member.id != parts_.self) {
+      // A lost report is followed by the next.
+      static_cast<void>(parts_.transport.send_frame(member.id, peer::Channel::control,
+                                                    peer::FrameType::shard_report,
+                                                    model::kHomeShard, frame));
+    }
+  }
+}
+
+void ShardReports::watch_silence() {
+  const base::Instant now = parts_.executor.now();
+  for (auto& [node, voice] : voices_) {
+    if (!voice.silent && now - voice.heard > kUnheard) {
+      voice.silent = true;
+      parts_.store.on_node_silent(node);
+    }
+  }
+}
+
+void ShardReports::on_frame(model::NodeId from, base::ByteView body) {
+  auto reports = decode_shard_reports(body);
+  if (!reports.has_value()) {
+    return;
+  }
+  Voice& voice = voices_[from];
+  voice.heard = parts_.executor.now();
+  if (std::exchange(voice.silent, false)) {
+    parts_.store.on_node_heard(from);
+  }
+  for (ShardReport& report : *reports) {
+    take(from, std::move(report));
+  }
+}
+
+void ShardReports::take(model::NodeId from, ShardReport report) {
+  const auto [at, is_new] = heard_.try_emplace(report.shard);
+  HeardShard& known = at->second;
+  if (!is_new && report.term < known.report.term) {
+    return;
+  }
+  const model::ShardId shard = report.shard;
+  const bool moved = known.leader != from || known.report.epoch < report.epoch;
+  const int counted = known.report.epoch < report.epoch ? 0 : known.counted;
+  known.counted = std::min(counted + 1, kMeanOf);
+  known.operations += (static_cast<double>(report.operations) - known.operations) / known.counted;
+  known.leader = from;
+  known.at = parts_.executor.now();
+  known.report = std::move(report);
+  if (moved) {
+    ++changes_;
+    on_leader_(shard);
+  }
+}
+
+void ShardReports::on_peer(model::NodeId peer, bool connected) {
+  ++changes_;
+  if (connected) {
+    connected_.insert(peer);
+  } else {
+    connected_.erase(peer);
+  }
+}
+
+void ShardReports::keep_only(const model::Directory& directory) {
+  ++changes_;
+  split_bytes_.clear();
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    split_bytes_[keyspace.id] = keyspace.split_bytes;
+  }
+  std::vector<model::ShardId> there;
+  there.reserve(directory.shards.size());
+  for (const model::ShardRecord& shard : directory.shards) {
+    there.push_back(shard.id);
+  }
+  std::ranges::sort(there);
+  std::erase_if(heard_, [&there](const auto& each) {
+    return !std::ranges::binary_search(there, each.first);
+  });
+}
+
+model::NodeId ShardReports::leader_of(model::ShardId shard) const {
+  const auto at = heard_.find(shard);
+  return at == heard_.end() ? model::NodeId{} : at->second.leader;
+}
+
+}  // namespace ostraka::cluster

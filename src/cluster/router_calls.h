@@ -1,0 +1,39 @@
+// Commands that the node itself gives, to whichever shard has their keys. They go side by side, and
+// each is answered in a turn of its own. Threads: one reactor.
+#pragma once
+
+#include "base/result.h"
+#include "port/executor.h"
+#include "router/router.h"
+
+#include <functional>
+#include <list>
+#include <memory>
+#include <string>
+
+namespace ostraka::cluster {
+
+class RouterCalls {
+ public:
+  using OnAnswer = std::move_only_function<void(const base::Result<std::string>&)>;
+
+  RouterCalls(port::Executor& executor, router::Router& router);
+  // Nobody is answered any more.
+  ~RouterCalls();
+  RouterCalls(const RouterCalls&) = delete;
+  RouterCalls& operator=(const RouterCalls&) = delete;
+
+  void read(std::string command, OnAnswer on_answer);
+  void write(std::string command, OnAnswer on_answer);
+
+ private:
+  struct Asked;
+  void ask(std::string command, bool read_only, OnAnswer on_answer);
+
+  port::Executor& executor_;
+  router::Router& router_;
+  std::list<Asked> asked_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,458 @@
+#include "cluster/rpc/admin_service.h"
+
+#include "cluster/json_text.h"
+#include "cluster/membership/engine_choice.h"
+#include "cluster/membership/members.h"
+#include "cluster/membership/wildcard_address.h"
+#include "cluster/rpc/log_progress.h"
+#include "replica/membership_target.h"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::cluster {
+
+namespace {
+
+constexpr std::size_t kWaitingMax = 256;
+const base::Duration kStatusLimit = base::Duration::milliseconds(700);
+const base::Duration kChangeLimit = base::Duration::seconds(10);
+
+}  // namespace
+
+Admin::Admin(Parts parts, LocalStatus local_status)
+    : parts_(parts),
+      local_status_(std::move(local_status)),
+      changes_(
+          {parts.executor, parts.store, parts.shard, parts.self},
+          [this](model::NodeId node, OnReply on_reply) { ask_status(node, std::move(on_reply)); }),
+      merges_(parts.executor, parts.store),
+      timer_(parts.executor.make_timer([this] { expire(); })) {}
+
+const model::Configuration* Admin::configuration() const {
+  const replica::Replica* replica = parts_.store.find(parts_.shard);
+  return replica == nullptr ? nullptr : &replica->protocol().configuration();
+}
+
+std::string Admin::name_of(model::NodeId node) const {
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto at = std::ranges::find(members, node, &model::Member::id);
+  return at == members.end() ? std::string() : at->name;
+}
+
+std::string Admin::leader_address() const {
+  const replica::Replica* replica = parts_.store.find(parts_.shard);
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto at = replica == nullptr
+                      ? members.end()
+                      : std::ranges::find(members, replica->leader(), &model::Member::id);
+  return at == members.end() ? std::string() : at->peer_address;
+}
+
+void Admin::execute(AdminRequest request, OnReply on_reply) {
+  if (request.op == AdminOp::status || changes_.leading() != nullptr) {
+    run_here(request, std::move(on_reply));
+    return;
+  }
+  const replica::Replica* replica = parts_.store.find(parts_.shard);
+  const model::NodeId leader = replica == nullptr ? model::NodeId{} : replica->leader();
+  if (leader.is_none() || leader == parts_.self) {
+    on_reply(base::fail(base::ErrorCode::no_leader));
+    return;
+  }
+  send_to(leader, std::move(request), kChangeLimit, std::move(on_reply));
+}
+
+void Admin::ask_status(model::NodeId node, OnReply on_reply) {
+  send_to(node, AdminRequest{.op = AdminOp::status}, kStatusLimit, std::move(on_reply));
+}
+
+void Admin::ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply) {
+  AdminRequest request{.op = AdminOp::status, .name = log_progress_request(shard)};
+  if (leader == parts_.self) {
+    run_here(request, std::move(on_reply));
+  } else {
+    send_to(leader, std::move(request), kStatusLimit, std::move(on_reply));
+  }
+}
+
+void Admin::ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply) {
+  AdminRequest request{.op = AdminOp::shard_step, .name = encode(step)};
+  if (leader == parts_.self) {
+    run_here(request, std::move(on_reply));
+  } else {
+    send_to(leader, std::move(request), kChangeLimit, std::move(on_reply));
+  }
+}
+
+void Admin::ask_copies(model::NodeId node, std::string body, OnReply on_reply) {
+  send_to(node, {.op = AdminOp::copies, .name = std::move(body)}, kChangeLimit,
+          std::move(on_reply));
+}
+
+void Admin::ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply) {
+  AdminRequest request{.op = op, .name = std::move(body)};
+  if (node == parts_.self) {
+    run_here(request, std::move(on_reply));
+  } else {
+    send_to(node, std::move(request), kChangeLimit, std::move(on_reply));
+  }
+}
+
+void Admin::send_to(model::NodeId node, AdminRequest request, base::Duration limit,
+                    OnReply on_reply) {
+  if (waiting_.size() >= kWaitingMax) {
+    on_reply(base::fail(base::ErrorCode::busy, "too many administrative requests"));
+    return;
+  }
+  request.id = next_id_++;
+  const std::string body = encode(request);
+  if (!parts_.transport.send_frame(node, peer::Channel::control, peer::FrameType::admin_request,
+                                   parts_.shard, body)) {
+    on_reply(base::fail(base::ErrorCode::connection_refused, "the node cannot be reached"));
+    return;
+  }
+  waiting_.emplace(request.id, Waiting{.asked = node,
+                                       .deadline = parts_.executor.now() + limit,
+                                       .on_reply = std::move(on_reply)});
+  arm();
+}
+
+bool Admin::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+  if (type == peer::FrameType::admin_request) {
+    on_request(from, body);
+    return true;
+  }
+  if (type == peer::FrameType::admin_reply) {
+    on_reply(from, body);
+    return true;
+  }
+  return false;
+}
+
+void Admin::on_request(model::NodeId from, base::ByteView body) {
+  const base::Result<AdminRequest> request = decode_admin_request(body);
+  if (!request.has_value()) {
+    return;  // the asker's time limit ends it
+  }
+  auto answer = [this, alive = std::weak_ptr<bool>(alive_), from,
+                 id = request->id](base::Result<std::string> result) {
+    if (alive.expired()) {
+      return;
+    }
+    AdminReply reply{.id = id, .error = 0, .text = {}};
+    if (result.has_value()) {
+      reply.text = std::move(*result);
+    } else {
+      reply.error = static_cast<std::uint16_t>(result.error().code);
+      reply.text = std::move(result.error().context);
+    }
+    static_cast<void>(parts_.transport.send_frame(
+        from, peer::Channel::control, peer::FrameType::admin_reply, parts_.shard, encode(reply)));
+  };
+  run_here(*request, std::move(answer));
+}
+
+void Admin::on_reply(model::NodeId from, base::ByteView body) {
+  base::Result<AdminReply> reply = decode_admin_reply(body);
+  if (!reply.has_value()) {
+    return;
+  }
+  const auto at = waiting_.find(reply->id);
+  if (at == waiting_.end() || at->second.asked != from) {
+    return;
+  }
+  OnReply done = std::move(at->second.on_reply);
+  waiting_.erase(at);
+  if (reply->error == 0) {
+    done(std::move(reply->text));
+  } else {
+    done(base::fail(base::error_code_from(reply->error).value_or(base::ErrorCode::unknown_outcome),
+                    std::move(reply->text)));
+  }
+}
+
+void Admin::run_here(const AdminRequest& request, OnReply on_reply) {
+  if (request.op == AdminOp::status) {
+    on_reply(request.name.empty() ? local_status_()
+                                  : log_progress_reply(parts_.store, request.name));
+    return;
+  }
+  if (request.op == AdminOp::shard_step) {
+    step(request, std::move(on_reply));
+    return;
+  }
+  if ((request.op == AdminOp::checksum || request.op == AdminOp::verify) && on_check_) {
+    on_reply(on_check_(request.op, request.name));
+    return;
+  }
+  if (request.op == AdminOp::copies && on_copies_) {
+    on_copies_(request.name, std::move(on_reply));
+    return;
+  }
+  if (changes_.leading() == nullptr) {
+    on_reply(base::fail(base::ErrorCode::not_leader));
+    return;
+  }
+  switch (request.op) {
+    case AdminOp::members:
+      on_reply(members_json());
+      break;
+    case AdminOp::transfer:
+      transfer(request, std::move(on_reply));
+      break;
+    case AdminOp::member_add:
+    case AdminOp::join:
+    case AdminOp::member_promote:
+    case AdminOp::member_remove:
+      change(request, std::move(on_reply));
+      break;
+    case AdminOp::keyspaces:
+      on_keyspaces_(request.address, request.name, std::move(on_reply));
+      break;
+    case AdminOp::status:
+    case AdminOp::greet:
+    case AdminOp::shard_step:
+    case AdminOp::copies:
+    case AdminOp::checksum:
+    case AdminOp::verify:
+      on_reply(base::fail(base::ErrorCode::unsupported));
+      break;
+  }
+}
+
+void Admin::step(const AdminRequest& request, OnReply on_reply) {
+  const base::Result<ShardStep> step = decode_shard_step(request.name);
+  if (!step.has_value()) {
+    on_reply(std::unexpected(step.error()));
+    return;
+  }
+  if (step->kind == ShardStepKind::merge) {
+    merges_.carry_out(*step, std::move(on_reply));
+    return;
+  }
+  step_when_confirmed(*step, confirmations_for(parts_.store, *step), std::move(on_reply));
+}
+
+void Admin::step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
+                                OnReply on_reply) {
+  if (!confirmations.empty()) {
+    const ShardStep asked = confirmations.back();
+    confirmations.pop_back();
+    ask_step(asked.nodes.front().node, asked,
+             [this, step, left = std::move(confirmations),
+              done = std::move(on_reply)](base::Result<std::string> answer) mutable {
+               answer.has_value() ? step_when_confirmed(step, std::move(left), std::move(done))
+                                  : done(std::move(answer));
+             });
+    return;
+  }
+  carry_out(parts_.store, step, [done = std::move(on_reply)](base::Status status) mutable {
+    done(status.has_value() ? base::Result<std::string>(std::string())
+                            : std::unexpected(std::move(status).error()));
+  });
+}
+
+void Admin::transfer(const AdminRequest& request, OnReply on_reply) {
+  changes_.carry_out(request, [name = request.name, done = std::move(on_reply)](
+                                  base::Result<std::string> result) mutable {
+    done(result.has_value() ? to_text(nlohmann::ordered_json{{"leader", name}})
+                            : std::move(result));
+  });
+}
+
+void Admin::change(const AdminRequest& request, OnReply on_reply) {
+  const bool adds = request.op == AdminOp::member_add || request.op == AdminOp::join;
+  if (adds && is_valid_address(request.address)) {
+    std::vector<model::Member> members = all_members(*configuration());
+    members.push_back(
+        {.id = {}, .incarnation = {}, .name = request.name, .peer_address = request.address});
+    if (std::string why = objection_to_addresses(members); !why.empty()) {
+      on_reply(base::fail(base::ErrorCode::invalid_argument, std::move(why)));
+      return;
+    }
+  }
+  changes_.carry_out(
+      request, [this, alive = std::weak_ptr<bool>(alive_),
+                done = std::move(on_reply)](base::Result<std::string> result) mutable {
+        done(result.has_value() && !alive.expired() ? members_json() : std::move(result));
+      });
+}
+
+void Admin::on_join(base::ByteView body, const Objection& objection,
+                    std::move_only_function<void(std::string)> answer) {
+  base::Result<AdminRequest> request = decode_admin_request(body);
+  if (request.has_value() && request->op == AdminOp::greet) {
+    answer(encode(greet(*request)));
+    return;
+  }
+  if (!request.has_value() || request->op != AdminOp::join) {
+    answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::malformed),
+                            .text = "request to join"}));
+    return;
+  }
+  if (const std::string text = objection(request->name, request->address); !text.empty()) {
+    answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::unauthenticated),
+                            .text = text}));
+    return;
+  }
+  if (changes_.leading() == nullptr) {
+    answer(encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::not_leader),
+                            .text = "the member that was asked is not the leader",
+                            .redirect = leader_address()}));
+    return;
+  }
+  if (request->engine != 0 && request->engine != parts_.engine.number) {
+    answer(
+        encode(JoinReply{.error = static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch),
+                         .text = other_engine("the cluster", parts_.engine.number, request->engine),
+                         .engine = parts_.engine.number}));
+    return;
+  }
+  const std::string name = request->name;
+  change(*request, [this, alive = std::weak_ptr<bool>(alive_), name,
+                    done = std::move(answer)](base::Result<std::string> result) mutable {
+    JoinReply reply;
+    reply.engine = alive.expired() ? reply.engine : parts_.engine.number;
+    if (!result.has_value()) {
+      reply.error = static_cast<std::uint16_t>(result.error().code);
+      reply.text = result.error().context;
+    } else if (!alive.expired() && configuration() != nullptr) {
+      const model::Member* member = find_name(*configuration(), name);
+      reply.cluster = parts_.cluster;
+      reply.node = member == nullptr ? model::NodeId{} : member->id;
+      reply.members = *configuration();
+    }
+    done(encode(reply));
+  });
+}
+
+JoinReply Admin::greet(const AdminRequest& request) {
+  JoinReply reply;
+  reply.cluster = parts_.cluster;
+  reply.node = parts_.self;
+  reply.engine = parts_.engine.number;
+  if (!parts_.origin.joined) {
+    reply.members = parts_.origin.members;
+  }
+  if (!parts_.store.members().empty()) {  // else the cluster is being formed, or nobody is known
+    judge(request, reply);
+  }
+  return reply;
+}
+
+// A node is sent away only by what was agreed on; what stands in the log here may never be.
+void Admin::judge(const AdminRequest& request, JoinReply& reply) {
+  store::Standing standing = store::Standing::member;
+  model::NodeId asker(static_cast<std::uint32_t>(request.id));
+  if (request.id != 0 && request.id <= kNodeIdMax && is_valid_address(request.address)) {
+    standing = parts_.store.introduce({.id = asker,
+                                       .incarnation = request.incarnation,
+                                       .name = request.name,
+                                       .peer_address = request.address});
+  } else {
+    // Of a program that does not say which identifier it has.
+    const auto& members = parts_.store.members();
+    const auto known = std::ranges::find(members, request.name, &model::Member::name);
+    if (known == members.end()) {
+      reply.error = static_cast<std::uint16_t>(base::ErrorCode::not_found);
+      reply.text = "'" + request.name + "' is no member of the cluster";
+      return;
+    }
+    asker = known->id;
+    if (!known->incarnation.is_none() && known->incarnation != request.incarnation) {
+      standing = store::Standing::other_disk;
+    }
+  }
+  if (standing == store::Standing::removed) {
+    reply.error = static_cast<std::uint16_t>(kRemoved);
+    reply.text = "'" + request.name + "' was removed from the cluster";
+  } else if (standing == store::Standing::other_disk) {
+    reply.error = static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch);
+    reply.text = "the cluster knows '" + request.name + "' with another disk";
+  } else {
+    tell_where(asker, reply);
+  }
+}
+
+// A node does not see by itself whether the others reach it.
+void Admin::tell_where(model::NodeId node, JoinReply& reply) const {
+  for (const peer::PeerConnectionStatus& peer : parts_.transport.status()) {
+    if (peer.id == node && peer.connected) {
+      reply.redirect = peer.address;
+    } else if (peer.id == node && !peer.failure.empty()) {
+      reply.text = peer.address + " (" + peer.failure + ")";
+    }
+  }
+}
+
+std::string Admin::members_json() const {
+  nlohmann::ordered_json list = nlohmann::ordered_json::array();
+  const model::Configuration* now = configuration();
+  if (now != nullptr) {
+    for (const model::Member& member : all_members(*now)) {
+      const bool learner =
+          std::ranges::find(now->learners, member.id, &model::Member::id) != now->learners.end();
+      list.push_back({{"id", member.id.value()},
+                      {"name", member.name},
+                      {"role", learner ? "learner" : "voter"},
+                      {"address", member.peer_address},
+                      {"announced", !member.incarnation.is_none()}});
+    }
+  }
+  return to_text(nlohmann::ordered_json{{"members", std::move(list)}});
+}
+
+void Admin::on_disconnected(model::NodeId peer) {
+  std::vector<OnReply> ended;
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    if (at->second.asked == peer) {
+      ended.push_back(std::move(at->second.on_reply));
+      at = waiting_.erase(at);
+    } else {
+      ++at;
+    }
+  }
+  for (OnReply& on_reply : ended) {
+    on_reply(base::fail(base::ErrorCode::connection_closed, "the node that was asked"));
+  }
+}
+
+void Admin::expire() {
+  const base::Instant now = parts_.executor.now();
+  std::vector<OnReply> ended;
+  for (auto at = waiting_.begin(); at != waiting_.end();) {
+    if (at->second.deadline <= now) {
+      ended.push_back(std::move(at->second.on_reply));
+      at = waiting_.erase(at);
+    } else {
+      ++at;
+    }
+  }
+  arm();
+  for (OnReply& on_reply : ended) {
+    on_reply(base::fail(base::ErrorCode::deadline_exceeded, "no answer of the leader"));
+  }
+}
+
+void Admin::arm() {
+  base::Instant at = base::Instant::never();
+  for (const auto& [id, waiting] : waiting_) {
+    at = std::min(at, waiting.deadline);
+  }
+  timer_->arm(at);
+}
+
+void Admin::stop() {
+  timer_->disarm();
+  changes_.stop();
+  merges_.stop();
+  auto waiting = std::exchange(waiting_, {});
+  for (auto& [id, each] : waiting) {
+    each.on_reply(base::fail(base::ErrorCode::shutting_down));
+  }
+}
+
+}  // namespace ostraka::cluster

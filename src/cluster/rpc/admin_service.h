@@ -1,0 +1,128 @@
+// Administration of the node's shard: asked of any node, done by the leader.
+//
+// A request that this node cannot do itself goes to the leader in an admin_request frame; every
+// request ends within its time limit. Threads: one reactor. Bound: requests in flight.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "cluster/agent/merge_steps.h"
+#include "cluster/agent/shard_steps.h"
+#include "cluster/membership/member_changes.h"
+#include "cluster/membership/origin.h"
+#include "cluster/rpc/admin_frame.h"
+#include "model/ids.h"
+#include "model/membership.h"
+#include "peer/transport.h"
+#include "port/executor.h"
+#include "protocol/engines/engines.h"
+#include "store/store.h"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace ostraka::cluster {
+
+class Admin {
+ public:
+  using OnReply = std::move_only_function<void(base::Result<std::string>)>;
+  using LocalStatus = std::move_only_function<std::string()>;
+  // Requests about keyspaces, shards and nodes; `what` is the end of their HTTP path.
+  using OnKeyspaces =
+      std::move_only_function<void(const std::string& what, const std::string& body, OnReply)>;
+
+  struct Parts {
+    port::Executor& executor;
+    store::Store& store;
+    peer::Transport& transport;
+    model::ShardId shard;
+    model::NodeId self;
+    model::ClusterId cluster;
+    const protocol::Engine& engine;
+    const Origin& origin;
+  };
+
+  Admin(Parts parts, LocalStatus local_status);
+
+  // Done here when this node leads, else by the leader. The text is JSON.
+  void execute(AdminRequest request, OnReply on_reply);
+  // The status that another node gives of itself.
+  void ask_status(model::NodeId node, OnReply on_reply);
+  // How far the replicas of a shard have its log, as its leader knows (log_progress.h).
+  void ask_log_progress(model::NodeId leader, model::ShardId shard, OnReply on_reply);
+  // A change of a shard's group, by the node that leads it.
+  void ask_step(model::NodeId leader, const ShardStep& step, OnReply on_reply);
+  // About the node's own copies of shards that nobody leads.
+  void ask_copies(model::NodeId node, std::string body, OnReply on_reply);
+  void set_copies(std::move_only_function<void(const std::string& body, OnReply)> on_copies) {
+    on_copies_ = std::move(on_copies);
+  }
+  // AdminOp::checksum or AdminOp::verify, at any node, this one included.
+  void ask_about_check(model::NodeId node, AdminOp op, std::string body, OnReply on_reply);
+  using OnCheck = std::move_only_function<base::Result<std::string>(AdminOp, const std::string&)>;
+  void set_checks(OnCheck on_check) { on_check_ = std::move(on_check); }
+  void set_need(MemberChanges::Need need) { changes_.set_need(std::move(need)); }
+  void set_voter_policy(VoterPolicy& policy) { changes_.set_voter_policy(policy); }
+  // Who answers AdminOp::keyspaces where the home shard is led.
+  void set_keyspaces(OnKeyspaces on_keyspaces) { on_keyspaces_ = std::move(on_keyspaces); }
+
+  // True when the frame was administrative.
+  bool on_frame(model::NodeId from, peer::FrameType type, base::ByteView body);
+  void on_disconnected(model::NodeId peer);
+  // The request of a node that is not connected (join, greet), answered at once or after the change
+  // is committed.
+  // `objection`: why the caller's certificate is not for this name and address; empty: it is.
+  using Objection = std::function<std::string(const std::string& name, const std::string& address)>;
+  void on_join(base::ByteView body, const Objection& objection,
+               std::move_only_function<void(std::string)> answer);
+  // The leader writes incarnations into the membership as soon as it knows them.
+  void announce(model::NodeId node, model::Incarnation incarnation) {
+    changes_.announce(node, incarnation);
+  }
+  void stop();
+
+  [[nodiscard]] std::string members_json() const;
+  [[nodiscard]] const model::Configuration* configuration() const;
+  [[nodiscard]] std::string name_of(model::NodeId node) const;
+
+ private:
+  struct Waiting {
+    model::NodeId asked;
+    base::Instant deadline;
+    OnReply on_reply;
+  };
+
+  [[nodiscard]] JoinReply greet(const AdminRequest& request);
+  void judge(const AdminRequest& request, JoinReply& reply);
+  void tell_where(model::NodeId node, JoinReply& reply) const;
+  void run_here(const AdminRequest& request, OnReply on_reply);
+  void send_to(model::NodeId node, AdminRequest request, base::Duration limit, OnReply on_reply);
+  void on_request(model::NodeId from, base::ByteView body);
+  void on_reply(model::NodeId from, base::ByteView body);
+  void transfer(const AdminRequest& request, OnReply on_reply);
+  void change(const AdminRequest& request, OnReply on_reply);
+  void step(const AdminRequest& request, OnReply on_reply);
+  void step_when_confirmed(const ShardStep& step, std::vector<ShardStep> confirmations,
+                           OnReply on_reply);
+  void expire();
+  void arm();
+  [[nodiscard]] std::string leader_address() const;
+
+  Parts parts_;
+  LocalStatus local_status_;
+  OnKeyspaces on_keyspaces_;
+  std::move_only_function<void(const std::string& body, OnReply)> on_copies_;
+  OnCheck on_check_;
+  MemberChanges changes_;
+  MergeSteps merges_;
+  std::map<std::uint64_t, Waiting> waiting_;
+  std::uint64_t next_id_ = 1;
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+};
+
+}  // namespace ostraka::cluster
