@@ -22,7 +22,7 @@ namespace ostraka::port {
 // A fixed set, so that one flush covers all.
 enum class Family : std::uint8_t {
   data = 0,     // current values
-  history = 1,  // older versions and the by-version index
+  history = 1,  // elements of collections, and old versions
   expiry = 2,   // deadline -> key
   session = 3,  // client sessions and stored replies
   meta = 4,     // applied index and configuration per shard, keyspace generations

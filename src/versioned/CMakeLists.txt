@@ -1,8 +1,8 @@
 ostraka_module(
   NAME versioned
   LAYER 3a
-  SOURCES history.cc
-  HEADERS history.h key.h record.h version.h
+  SOURCES terminated.cc
+  HEADERS key.h record.h terminated.h version.h
   DEPS base model port
   TESTS key_test.cc
   FUZZ stored_fuzz.cc)

@@ -3,6 +3,7 @@
 
 #include "base/prng.h"
 #include "versioned/record.h"
+#include "versioned/terminated.h"
 
 #include <gtest/gtest.h>
 
@@ -93,10 +94,33 @@ TEST(Version, BytewiseOrderIsLogicalOrderAndInvertedReversesIt) {
     append_version(right, b);
     EXPECT_EQ(left <=> right, a <=> b);
     EXPECT_EQ(read_version(left.data()), a);
-    EXPECT_EQ(inverted(a) <=> inverted(b), b <=> a);
-    EXPECT_EQ(inverted(inverted(a)), a);
   }
-  EXPECT_EQ(inverted(Version::min()), Version::max());
+}
+
+TEST(Terminated, BytesKeepTheirOrder) {
+  base::Prng prng(5);
+  for (int i = 0; i < 5'000; ++i) {
+    const std::string a = random_user_key(prng);
+    const std::string b = random_user_key(prng);
+    std::string left;
+    std::string right;
+    append_terminated(left, a);
+    append_terminated(right, b);
+    ASSERT_EQ(left <=> right, a <=> b);
+    ASSERT_TRUE(a == b || !left.starts_with(right));
+    left += "rest";
+    base::ByteView in = left;
+    std::string out;
+    ASSERT_TRUE(take_terminated(in, out));
+    ASSERT_EQ(out, a);
+    ASSERT_EQ(in, "rest");
+  }
+  std::string out;
+  for (const base::ByteView bad : {base::ByteView("abc"), base::ByteView("a\0", 2),
+                                   base::ByteView("a\0\x02", 3), base::ByteView()}) {
+    base::ByteView in = bad;
+    EXPECT_FALSE(take_terminated(in, out));
+  }
 }
 
 TEST(Record, RoundTrip) {

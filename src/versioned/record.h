@@ -21,7 +21,7 @@ namespace ostraka::versioned {
 
 struct RecordHeader {
   std::uint8_t type = 0;         // below 16
-  bool tombstone = false;        // the key was deleted at `version`; history only
+  bool tombstone = false;        // the key was deleted at `version`; reserved, never set
   Version version;               // zero = none
   std::int64_t deadline_ms = 0;  // zero = none
 

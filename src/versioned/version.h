@@ -64,9 +64,5 @@ inline void append_version(std::string& out, Version version) {
   version.high += version.low == 0 ? 1U : 0U;
   return version;
 }
-// Bitwise complement: the newest version comes first.
-[[nodiscard]] constexpr Version inverted(Version version) {
-  return {.high = ~version.high, .low = ~version.low};
-}
 
 }  // namespace ostraka::versioned

@@ -12,7 +12,6 @@ ostraka_test(
     fault_random_test.cc
     flush_test.cc
     format_test.cc
-    history_test.cc
     info_log_test.cc
     ingest_test.cc
     pace_test.cc
@@ -28,6 +27,6 @@ ostraka_test(
     script.cc
     thread_test.cc
     walk_test.cc
-  DEPS base model port protocol/core codec engine_memory engine_rocksdb versioned kv
+  DEPS base model port protocol/core codec engine_memory engine_rocksdb kv
   EXTERNAL RocksDB::rocksdb
   LABELS unit)

@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "versioned/history.h"
 #include "versioned/key.h"
+#include "versioned/terminated.h"
 
 #include <algorithm>
 #include <utility>

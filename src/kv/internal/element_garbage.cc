@@ -1,9 +1,9 @@
 #include "kv/internal/element_garbage.h"
 
 #include "kv/internal/collection.h"
-#include "versioned/history.h"
 #include "versioned/key.h"
 #include "versioned/record.h"
+#include "versioned/terminated.h"
 
 #include <algorithm>
 #include <utility>

@@ -4,8 +4,8 @@
 #include "codec/collection.h"
 #include "codec/transaction.h"
 #include "kv/internal/former_key.h"
-#include "versioned/history.h"
 #include "versioned/key.h"
+#include "versioned/terminated.h"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 
 #include "kv/internal/extent.h"
 #include "kv/internal/stored.h"
-#include "versioned/history.h"
 #include "versioned/key.h"
+#include "versioned/terminated.h"
 
 #include <algorithm>
 #include <limits>

@@ -4,7 +4,7 @@
 #include "kv/internal/collection.h"
 #include "kv/internal/cursor.h"
 #include "kv/internal/gate_pieces.h"
-#include "versioned/history.h"
+#include "versioned/terminated.h"
 
 #include <algorithm>
 #include <optional>
