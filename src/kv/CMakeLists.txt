@@ -85,6 +85,9 @@ ostraka_module(
     internal/stream_operations.cc
     internal/stream_reads.cc
     internal/write_operations.cc
+    state/shard_meta.cc
+    state/shard_part.cc
+    state/write_buffer.cc
     key_count.cc
     dump.cc
     marks.cc
@@ -170,6 +173,9 @@ ostraka_module(
     internal/value_dump.h
     internal/value_operations.h
     internal/whole_value.h
+    state/shard_meta.h
+    state/shard_part.h
+    state/write_buffer.h
   DEPS base model port protocol/core codec rdb versioned
   TESTS
     allocation_test.cc
@@ -206,6 +212,7 @@ ostraka_module(
     shard_test.cc
     sorted_set_test.cc
     split_test.cc
+    state/shard_part_test.cc
     steps_test.cc
     stream_test.cc
     state_machine_test.cc

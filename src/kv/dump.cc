@@ -24,7 +24,7 @@ class EngineDump final : public Dump {
   EngineDump(std::shared_ptr<void> source, ShardState& state)
       : source_(std::move(source)), state_(state) {}
 
-  model::LogIndex index() const override { return state_.applied.index; }
+  model::LogIndex index() const override { return state_.meta.applied.index; }
 
   base::Result<std::vector<std::string>> strings(model::KeyspaceId keyspace,
                                                  base::ByteView prefix) override {
@@ -48,7 +48,7 @@ class EngineDump final : public Dump {
       cursor_.seek_forward(keyspace, {}, {});
     }
     // Walks last from call to call. An engine that has failed meanwhile has ended them all.
-    OSTRAKA_TRY(state_.check_epoch());
+    OSTRAKA_TRY(state_.buffer.check_epoch());
     OSTRAKA_TRY(cursor_.status());
     std::size_t bytes = 0;
     for (std::size_t i = 0; i < kDumpedPerCall && bytes < kDumpedBytesPerCall; ++i) {

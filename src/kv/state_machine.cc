@@ -15,6 +15,7 @@
 #include "kv/internal/steps.h"
 #include "kv/internal/stored.h"
 #include "kv/internal/trial_layer.h"
+#include "kv/state/shard_part.h"
 
 #include <algorithm>
 #include <optional>
@@ -28,24 +29,6 @@ namespace {
 // Of the answer to one read command: a client is not sent more
 // (gateway::resp::ConnectionLimits::output_bytes_max).
 constexpr std::size_t kReadBytesMax = std::size_t{256} << 20;
-
-using Intervals = std::vector<std::pair<std::string, std::string>>;
-
-std::vector<port::FamilyRange> ranges_with(model::ShardId shard, const Intervals& stored,
-                                           const Intervals& elements) {
-  std::vector<port::FamilyRange> ranges;
-  for (const auto& [lower, upper] : stored) {
-    ranges.push_back({.family = port::Family::data, .lower = lower, .upper = upper});
-  }
-  for (const auto& [lower, upper] : elements) {
-    ranges.push_back({.family = kElementFamily, .lower = lower, .upper = upper});
-  }
-  for (const port::Family family :
-       {port::Family::expiry, port::Family::session, port::Family::meta}) {
-    ranges.push_back({.family = family, .lower = shard_begin(shard), .upper = shard_end(shard)});
-  }
-  return ranges;
-}
 
 }  // namespace
 
@@ -63,17 +46,13 @@ class StateMachine::Impl {
 
   base::Status load() {
     ++loads;
-    version_before_load = std::max(version_before_load, state.applied.cluster_version);
+    version_before_load = std::max(version_before_load, state.meta.applied.cluster_version);
     applier.reset();
     maintenance.reset();
-    base::Status loaded = state.load();
-    if (loaded.has_value()) {
-      state.changes.reload();
-      loaded = sessions.load();
-    }
+    base::Status loaded = state.load(&sessions);
     if (!loaded.has_value()) {
       // Half a state must not be written over the whole one in the engine, nor answer reads.
-      state.invalidate();
+      state.buffer.invalidate();
     }
     return loaded;
   }
@@ -105,7 +84,7 @@ class StateMachine::Impl {
   }
 
   base::Status read(base::ByteView encoded_command, std::string& results, Claimed claimed) {
-    OSTRAKA_TRY(state.check_epoch());
+    OSTRAKA_TRY(state.buffer.check_epoch());
     const std::size_t size = results.size();
     codec::CommandReader reader(encoded_command);
     codec::ResultWriter out(results);
@@ -119,9 +98,9 @@ class StateMachine::Impl {
       if (!codec::is_read(operation.code)) {
         return base::fail(base::ErrorCode::invalid_argument, "a write in a read command");
       }
-      if (!state.extent.holds(operation)) {
+      if (!state.meta.extent.holds(operation)) {
         results.resize(size);  // the answer to all of the command
-        out.failure(state.extent.refusal_of({&operation, 1}));
+        out.failure(state.meta.extent.refusal_of({&operation, 1}));
         return {};
       }
       if (!steps.concerns(operation)) [[likely]] {
@@ -165,7 +144,7 @@ StateMachine::~StateMachine() = default;
 base::Result<AppliedState> StateMachine::load() {
   OSTRAKA_TRY(impl_->load());
   impl_->failure.reset();
-  return impl_->state.applied;
+  return impl_->state.meta.applied;
 }
 
 base::Status StateMachine::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
@@ -180,7 +159,7 @@ base::Status StateMachine::read(base::ByteView encoded_command, std::string& res
     results.resize(size);
   }
   if (impl_->state.rests) [[unlikely]] {
-    impl_->state.elements.cache().clear();
+    impl_->state.buffer.elements.cache().clear();
   }
   return status;
 }
@@ -189,9 +168,9 @@ base::Result<std::unique_ptr<Trial>> StateMachine::begin_trial(base::WallTime lo
   if (impl_->failure.has_value()) {
     return std::unexpected(*impl_->failure);
   }
-  OSTRAKA_TRY(impl_->state.check_epoch());
-  if (!impl_->state.is_writing()) {
-    OSTRAKA_TRY(impl_->state.settle());  // nothing new while the engine refuses what waits
+  OSTRAKA_TRY(impl_->state.buffer.check_epoch());
+  if (!impl_->state.buffer.is_writing()) {
+    OSTRAKA_TRY(impl_->state.buffer.settle());  // nothing new while the engine refuses what waits
   }
   return std::make_unique<TrialLayer>(impl_->state, impl_->steps, impl_->sessions, impl_->loads,
                                       log_time);
@@ -200,8 +179,8 @@ base::Result<std::unique_ptr<Trial>> StateMachine::begin_trial(base::WallTime lo
 base::Result<std::size_t> StateMachine::count_keys(model::KeyspaceId keyspace, std::string& next,
                                                    std::size_t keys_max, KeyCount& count,
                                                    base::ByteView end) {
-  OSTRAKA_TRY(impl_->state.check_epoch());
-  if (!impl_->state.extent.holds_part_of(keyspace)) {
+  OSTRAKA_TRY(impl_->state.buffer.check_epoch());
+  if (!impl_->state.meta.extent.holds_part_of(keyspace)) {
     next.clear();
     return std::size_t{0};
   }
@@ -213,42 +192,42 @@ base::Status StateMachine::write_out() { return impl_->state.write(); }
 
 void StateMachine::settle() {
   // What was refused goes on waiting here.
-  std::ignore = impl_->state.settle();
+  std::ignore = impl_->state.buffer.settle();
 }
 
-model::LogIndex StateMachine::stored() const { return impl_->state.stored_index; }
+model::LogIndex StateMachine::stored() const { return impl_->state.buffer.stored_index; }
 
-model::LogIndex StateMachine::applied() const { return impl_->state.applied.index; }
+model::LogIndex StateMachine::applied() const { return impl_->state.meta.applied.index; }
 
-model::Term StateMachine::applied_term() const { return impl_->state.applied.term; }
+model::Term StateMachine::applied_term() const { return impl_->state.meta.applied.term; }
 
-base::WallTime StateMachine::log_time() const { return impl_->state.applied.log_time; }
+base::WallTime StateMachine::log_time() const { return impl_->state.meta.applied.log_time; }
 
 std::shared_ptr<const model::Configuration> StateMachine::configuration() const {
-  return impl_->state.applied.configuration;
+  return impl_->state.meta.applied.configuration;
 }
 
 model::LogIndex StateMachine::configuration_index() const {
-  return impl_->state.applied.configuration_index;
+  return impl_->state.meta.applied.configuration_index;
 }
 
 model::ClusterVersion StateMachine::cluster_version() const {
-  return std::max(impl_->version_before_load, impl_->state.applied.cluster_version);
+  return std::max(impl_->version_before_load, impl_->state.meta.applied.cluster_version);
 }
 
 const std::optional<model::ShardBounds>& StateMachine::bounds() const {
-  return impl_->state.extent.bounds();
+  return impl_->state.meta.extent.bounds();
 }
 
 const std::optional<model::ShardFreeze>& StateMachine::freeze() const {
-  return impl_->state.merge.freeze;
+  return impl_->state.meta.merge.freeze;
 }
 
 void StateMachine::let_go() { impl_->state.let_go(); }
 
 void StateMachine::put_absorbed(port::WriteBatch& batch) const {
   std::string record;
-  encode_merge_record(impl_->state.merge, record);
+  encode_merge_record(impl_->state.meta.merge, record);
   batch.put(port::Family::meta, meta_key(impl_->state.shard, MetaKind::merge), record);
 }
 
@@ -257,15 +236,15 @@ std::int64_t StateMachine::history_ms() const { return impl_->state.past.policy_
 bool StateMachine::keeps_past() const { return impl_->state.past.is_kept(); }
 
 std::uint64_t StateMachine::newest_version() const {
-  return impl_->state.applied.index.value() + impl_->state.merge.version_offset;
+  return impl_->state.meta.applied.index.value() + impl_->state.meta.merge.version_offset;
 }
 
 std::uint64_t StateMachine::expired_keys() const { return impl_->state.expired_keys; }
-const CacheStatus& StateMachine::cache() const { return impl_->state.cache.status(); }
+const CacheStatus& StateMachine::cache() const { return impl_->state.buffer.cache.status(); }
 
 std::uint64_t StateMachine::await(model::KeyspaceId keyspace, base::ByteView key) {
   std::string position;
-  impl_->state.extent.append_position(position, key);
+  impl_->state.meta.extent.append_position(position, key);
   return impl_->state.awaited.add(keyspace, position);
 }
 
@@ -297,11 +276,11 @@ void StateMachine::release_memory() {
 
 void StateMachine::use_memory() { impl_->state.rests = false; }
 
-std::size_t StateMachine::waiting_bytes() const { return impl_->state.waiting_bytes(); }
+std::size_t StateMachine::waiting_bytes() const { return impl_->state.buffer.waiting_bytes(); }
 
 void StateMachine::share_memory() {
-  impl_->state.cache.give_back();
-  impl_->state.elements.cache().give_back();
+  impl_->state.buffer.cache.give_back();
+  impl_->state.buffer.elements.cache().give_back();
 }
 
 bool StateMachine::collect_garbage(std::size_t max_keys) {
@@ -317,11 +296,12 @@ std::uint64_t StateMachine::state_hash() {
 }
 
 std::vector<port::FamilyRange> StateMachine::ranges() const {
-  const Extent& extent = impl_->state.extent;
+  const Extent& extent = impl_->state.meta.extent;
   if (extent.bounds().has_value() && !extent.stored().empty()) {
     return ranges_of(impl_->state.shard, *extent.bounds());
   }
-  return ranges_with(impl_->state.shard, extent.stored(), extent.stored_elements());
+  return snapshot_ranges(
+      {.shard = impl_->state.shard, .keys = extent.stored(), .elements = extent.stored_elements()});
 }
 
 base::Status StateMachine::erase(bool is_remembered) {
@@ -348,13 +328,13 @@ base::Status StateMachine::erase(bool is_remembered) {
 base::Status StateMachine::succeed(model::ShardId successor,
                                    const std::shared_ptr<const model::Configuration>& members) {
   ShardState& state = impl_->state;
-  if (!state.extent.bounds().has_value()) {
+  if (!state.meta.extent.bounds().has_value()) {
     return base::fail(base::ErrorCode::not_found, "what the shard holds");
   }
-  OSTRAKA_TRY(state.check_epoch());
-  OSTRAKA_TRY(state.settle());
+  OSTRAKA_TRY(state.buffer.check_epoch());
+  OSTRAKA_TRY(state.buffer.settle());
   put_successor(state, successor, members);
-  return state.engine.write(*state.batch);
+  return state.engine.write(*state.buffer.batch);
 }
 
 base::Result<std::vector<model::ShardId>> shards_in(port::Engine& engine) {
@@ -380,7 +360,7 @@ base::Result<std::vector<model::ShardId>> shards_in(port::Engine& engine) {
 }
 
 void bury(port::WriteBatch& batch, model::ShardId shard) {
-  for (const port::FamilyRange& range : ranges_with(shard, {}, {})) {
+  for (const port::FamilyRange& range : snapshot_ranges({.shard = shard})) {
     batch.remove_range(range.family, range.lower, range.upper);
   }
   std::string mark;
@@ -403,9 +383,11 @@ void remove_grave(port::WriteBatch& batch, model::ShardId shard) {
 }
 
 std::vector<port::FamilyRange> ranges_of(model::ShardId shard, const model::ShardBounds& bounds) {
-  return ranges_with(shard, {stored_interval(bounds)},
-                     {element_interval(bounds), former_interval(Former::record, bounds),
-                      former_interval(Former::element, bounds)});
+  return snapshot_ranges({.shard = shard,
+                          .keys = {stored_interval(bounds)},
+                          .elements = {element_interval(bounds)},
+                          .old_versions = {former_interval(Former::record, bounds),
+                                           former_interval(Former::element, bounds)}});
 }
 
 }  // namespace ostraka::kv

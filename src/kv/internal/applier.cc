@@ -25,14 +25,14 @@ constexpr std::size_t kArenaKept = std::size_t{4} << 20;
 }  // namespace
 
 base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
-  OSTRAKA_TRY(state_.check_epoch());
-  if (!state_.is_writing()) {
-    OSTRAKA_TRY(state_.settle());
+  OSTRAKA_TRY(state_.buffer.check_epoch());
+  if (!state_.buffer.is_writing()) {
+    OSTRAKA_TRY(state_.buffer.settle());
   }
   OSTRAKA_TRY(make_room());  // nothing new while the engine does not take what waits
   for (const port::LogEntry& entry : entries) {
     OSTRAKA_TRY(apply_one(entry, listener));
-    if (state_.is_write_due()) {
+    if (state_.buffer.is_write_due()) {
       deliver(listener);
       OSTRAKA_TRY(make_room());
     }
@@ -44,22 +44,23 @@ base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListen
 // The reactor waits for the engine when as much again has come meanwhile.
 base::Status Applier::make_room() {
   const std::size_t limit = state_.options.write_behind_bytes;
-  if (!state_.is_write_due()) {
+  if (!state_.buffer.is_write_due()) {
     return {};
   }
   if (limit == 0) {
     return state_.write();
   }
-  if (state_.is_writing() && state_.waiting_bytes() <= 2 * limit) {
+  if (state_.buffer.is_writing() && state_.buffer.waiting_bytes() <= 2 * limit) {
     return {};
   }
-  OSTRAKA_TRY(state_.settle());
+  OSTRAKA_TRY(state_.buffer.settle());
   state_.begin_write();
-  return state_.is_writing() ? base::Status() : state_.settle();
+  return state_.buffer.is_writing() ? base::Status() : state_.buffer.settle();
 }
 
 base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& listener) {
-  OSTRAKA_ASSERT(entry.meta.index == state_.applied.index.next(), "entries come in index order");
+  OSTRAKA_ASSERT(entry.meta.index == state_.meta.applied.index.next(),
+                 "entries come in index order");
   switch (entry.meta.kind) {
     case protocol::EntryKind::noop:
       break;
@@ -74,8 +75,8 @@ base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& list
 }
 
 void Applier::note_applied(const port::LogEntry& entry) {
-  state_.applied.index = entry.meta.index;
-  state_.applied.term = entry.meta.term;
+  state_.meta.applied.index = entry.meta.index;
+  state_.meta.applied.term = entry.meta.term;
 }
 
 base::Status Applier::apply_configuration(const port::LogEntry& entry) {
@@ -108,14 +109,14 @@ base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& lis
       header.type == codec::EntryType::commands) [[unlikely]] {
     OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
   }
-  state_.applied.log_time = std::max(state_.applied.log_time, header.log_time);
+  state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header.log_time);
   state_.begin_moment();
   sessions_.expire();
   state_.begin_entry();
   switch (header.type) {
     case codec::EntryType::commands:
       OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
-      OSTRAKA_TRY(state_.former.status());
+      OSTRAKA_TRY(state_.buffer.former.status());
       break;
     case codec::EntryType::register_session:
       if (!header.session.is_none()) {
@@ -162,14 +163,14 @@ base::Status Applier::raise_cluster_version(codec::EntryReader& reader) {
   if (!present || !in.finished()) {
     return base::fail(base::ErrorCode::malformed, "log entry: cluster version");
   }
-  const base::Status known = state_.check_version_known(version);
+  const base::Status known = state_.meta.check_version_known(version);
   if (!known.has_value() && planted(base::PlantedBug::kv_skip_unknown_entries)) {
     return {};
   }
   OSTRAKA_TRY(known);
   // Two leaders may have proposed it.
-  state_.applied.cluster_version =
-      std::max(state_.applied.cluster_version,
+  state_.meta.applied.cluster_version =
+      std::max(state_.meta.applied.cluster_version,
                model::ClusterVersion(static_cast<model::ClusterVersion::rep>(version)));
   return {};
 }
@@ -184,11 +185,11 @@ base::Status Applier::define_shard(codec::EntryReader& reader) {
     return base::fail(base::ErrorCode::malformed, "log entry: bounds that the shard cannot have");
   }
   // Once: other bounds would show keys of another shard, or hide some of this one.
-  if (!state_.extent.bounds().has_value()) {
+  if (!state_.meta.extent.bounds().has_value()) {
     state_.set_bounds(std::move(bounds));
     // Only clusters of this version have such shards; nobody tells the new one.
-    state_.applied.cluster_version =
-        std::max(state_.applied.cluster_version, model::ClusterVersion(2));
+    state_.meta.applied.cluster_version =
+        std::max(state_.meta.applied.cluster_version, model::ClusterVersion(2));
   }
   return {};
 }
@@ -328,8 +329,8 @@ base::Status Applier::apply_in_session(const codec::EntryHeader& header, Session
     tell_all(header, base::ErrorCode::sequence_gap);
   }
   const bool forgets = planted(base::PlantedBug::kv_done_again_behind_split) &&
-                       state_.extent.bounds().has_value() &&
-                       state_.extent.bounds()->epoch > model::Epoch(1);
+                       state_.meta.extent.bounds().has_value() &&
+                       state_.meta.extent.bounds()->epoch > model::Epoch(1);
   // Replies that are told again come first in the arena: the record is one piece.
   base::ByteView command;
   bool open = false;
@@ -372,7 +373,7 @@ base::Status Applier::execute(base::ByteView command, model::LogIndex index) {
     return {};
   }
   codec::ResultWriter out(reply_);
-  return steps_.execute(decoded_, index + state_.merge.version_offset, out);
+  return steps_.execute(decoded_, index + state_.meta.merge.version_offset, out);
 }
 
 base::Status Applier::tell_again(const codec::EntryHeader& header, const SessionHead& head,

@@ -4,12 +4,11 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
-#include "codec/configuration.h"
-#include "codec/directory.h"
 #include "kv/internal/collection.h"
 #include "kv/internal/former_key.h"
 #include "kv/internal/lifetime.h"
 #include "kv/internal/stored.h"
+#include "kv/state/shard_part.h"
 #include "versioned/record.h"
 
 #include <deque>
@@ -17,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace ostraka::kv {
 namespace {
@@ -32,40 +32,25 @@ constexpr char kFirstLocalPart = '\xfe';
 // The length is part of XXH3, so moving a byte from one field to the next changes the result.
 void fold(std::uint64_t& hash, base::ByteView field) { hash = base::hash64(field, hash); }
 
-std::string fixed_metadata(const ShardState& state) {
-  std::string out;
-  base::Writer writer(out);
-  // Without the term: Multi-Paxos may commit one entry under different ballots.
-  writer.u64(state.applied.index.value());
-  writer.i64(state.applied.log_time.as_milliseconds());
-  writer.varint(state.applied.cluster_version.value());
-  writer.u64(state.applied.configuration_index.value());
-  if (state.applied.configuration != nullptr) {
-    codec::encode_configuration(*state.applied.configuration, out);
-  }
-  if (state.extent.bounds().has_value()) {
-    codec::encode_bounds(*state.extent.bounds(), out);
-  }
-  // Without `absorbed`: the neighbour's log sets it, at a different time on each node.
-  writer.varint(state.merge.version_offset);
-  writer.varint(state.merge.freeze.has_value() ? state.merge.freeze->at.value() : 0);
-  writer.bytes(state.past.encode());
-  writer.bytes(state.keyspaces.encode());
-  return out;
-}
-
 class SnapshotChecksum final : public ChecksumScan {
  public:
   SnapshotChecksum(const ShardState& state, const Sessions& sessions)
       : engine_(state.engine),
         snapshot_(state.engine.snapshot()),
         keyspaces_(state.keyspaces),
-        log_time_ms_(state.applied.log_time.as_milliseconds()),
+        log_time_ms_(state.meta.applied.log_time.as_milliseconds()),
         history_since_(state.past.since()) {
-    sum_.frozen = state.extent.frozen();
-    fold(sum_.metadata, fixed_metadata(state));
+    sum_.frozen = state.meta.extent.frozen();
+    ChecksumPlan plan;
+    for (const ShardPart* part : shard_parts(PartOrder::hash)) {
+      part->checksum(state, plan);
+    }
+    fold(sum_.metadata, plan.fixed_metadata);
     add_session_heads(sessions);
-    plan(state);
+    enqueue(Rows::metadata, plan.metadata);
+    enqueue(Rows::sessions, plan.sessions);
+    enqueue(Rows::keys, plan.keys);
+    enqueue(Rows::history, plan.old_versions);
   }
 
   base::Result<std::size_t> step() override {
@@ -113,24 +98,9 @@ class SnapshotChecksum final : public ChecksumScan {
                      .shows_gaps = true}};
   }
 
-  void plan(const ShardState& state) {
-    const model::ShardId shard = state.shard;
-    todo_.push_back(range_of(Rows::metadata, port::Family::meta, meta_key(shard, MetaKind::claims),
-                             meta_key(shard, MetaKind::refusals) + '\0'));
-    todo_.push_back(range_of(Rows::metadata, port::Family::meta, meta_key(shard, MetaKind::gate),
-                             meta_key(shard, MetaKind::mark) + '\xff'));
-    todo_.push_back(
-        range_of(Rows::sessions, port::Family::session, shard_begin(shard), shard_end(shard)));
-    if (sum_.frozen) {
-      return;
-    }
-    for (const auto& [lower, upper] : state.extent.stored()) {
-      todo_.push_back(range_of(Rows::keys, port::Family::data, lower, upper));
-    }
-    if (state.past.is_kept()) {
-      for (const auto& [lower, upper] : state.extent.stored_formers()) {
-        todo_.push_back(range_of(Rows::history, kFormerFamily, lower, upper));
-      }
+  void enqueue(Rows rows, const std::vector<port::FamilyRange>& ranges) {
+    for (const port::FamilyRange& range : ranges) {
+      todo_.push_back(range_of(rows, range.family, range.lower, range.upper));
     }
   }
 
@@ -266,7 +236,8 @@ class SnapshotChecksum final : public ChecksumScan {
 }  // namespace
 
 std::unique_ptr<ChecksumScan> begin_checksum(const ShardState& state, const Sessions& sessions) {
-  OSTRAKA_ASSERT(state.stored_index == state.applied.index, "the snapshot holds the applied state");
+  OSTRAKA_ASSERT(state.buffer.stored_index == state.meta.applied.index,
+                 "the snapshot holds the applied state");
   return std::make_unique<SnapshotChecksum>(state, sessions);
 }
 

@@ -196,7 +196,7 @@ base::Result<std::optional<base::ByteView>> Collection::find(Part part, base::By
     return packed::find(body(), key_);
   }
   make_row(part, key);
-  OSTRAKA_ASSIGN(const bool present, keys_.state().elements.get(row_, value_));
+  OSTRAKA_ASSIGN(const bool present, keys_.state().buffer.elements.get(row_, value_));
   return present ? std::optional<base::ByteView>(value_) : std::nullopt;
 }
 
@@ -208,11 +208,11 @@ base::Result<bool> Collection::put(Part part, base::ByteView key, base::ByteView
   make_row(part, key);
   bool is_new = true;
   if (is_counted(part)) {
-    OSTRAKA_ASSIGN(const bool present, keys_.state().elements.get(row_, value_));
+    OSTRAKA_ASSIGN(const bool present, keys_.state().buffer.elements.get(row_, value_));
     is_new = !present;
     size_ += is_new ? 1 : 0;
   }
-  keys_.state().elements.put(row_, value, is_new && is_counted(part));
+  keys_.state().buffer.elements.put(row_, value, is_new && is_counted(part));
   return is_new;
 }
 
@@ -224,7 +224,7 @@ void Collection::put_known(Part part, base::ByteView key, base::ByteView value, 
   }
   make_row(part, key);
   size_ += is_new ? 1 : 0;
-  keys_.state().elements.put(row_, value, is_new);
+  keys_.state().buffer.elements.put(row_, value, is_new);
 }
 
 bool Collection::put_packed(Part part, base::ByteView key, base::ByteView value) {
@@ -246,7 +246,7 @@ base::Result<bool> Collection::add(Part part, base::ByteView key, base::ByteView
   }
   changed_ = true;
   ++size_;
-  keys_.state().elements.put(row_, value, true);  // as find() made it
+  keys_.state().buffer.elements.put(row_, value, true);  // as find() made it
   return true;
 }
 
@@ -259,14 +259,14 @@ base::Result<bool> Collection::remove(Part part, base::ByteView key) {
   }
   make_row(part, key);
   if (is_counted(part)) {
-    OSTRAKA_ASSIGN(const bool present, keys_.state().elements.get(row_, value_));
+    OSTRAKA_ASSIGN(const bool present, keys_.state().buffer.elements.get(row_, value_));
     if (!present) {
       return false;
     }
     --size_;
   }
   changed_ = true;
-  keys_.state().elements.remove(row_);
+  keys_.state().buffer.elements.remove(row_);
   return true;
 }
 
@@ -274,7 +274,7 @@ void Collection::remove_known(Part part, base::ByteView key) {
   changed_ = true;
   if (spread_) {
     make_row(part, key);
-    keys_.state().elements.remove(row_);
+    keys_.state().buffer.elements.remove(row_);
     --size_;
   } else {
     packed_key(key_, part, key);
@@ -292,14 +292,14 @@ void Collection::spread() {
   rows_.clear();
   append_rows_of(rows_, edited_->key,
                  {.attributes = {}, .size = 0, .serial = serial_, .home = home_});
-  keys_.state().elements.fence(rows_);
+  keys_.state().buffer.elements.fence(rows_);
   spread_ = true;
   slot_ = nullptr;
   std::vector<Element> elements;
   packed::list(packed, elements);
   for (const Element& element : elements) {
     make_row(static_cast<Part>(element.key.front()), element.key.substr(1));
-    keys_.state().elements.put(row_, element.value);
+    keys_.state().buffer.elements.put(row_, element.value);
   }
 }
 
@@ -324,7 +324,7 @@ ElementWalk::ElementWalk(const Collection& collection, Part part, Direction dire
   std::string last = first;
   first.append(lower);
   last.append(upper);
-  rows_ = collection.keys_.state().elements.walk(
+  rows_ = collection.keys_.state().buffer.elements.walk(
       {.lower = std::move(first),
        .upper = upper.empty() ? behind(collection.rows_, part) : std::move(last),
        .forward = direction == Direction::forward});

@@ -159,7 +159,7 @@ base::Status CollectionOperations::memory_of(const Operation& operation, Writer&
     std::uint64_t seen = 0;
     std::uint64_t seen_bytes = 0;
     const auto walk =
-        keys_.state().elements.walk({.lower = first, .upper = last}, Elements::Kept::no);
+        keys_.state().buffer.elements.walk({.lower = first, .upper = last}, Elements::Kept::no);
     for (; walk->valid() && seen < std::min(wanted, kElementsMax); walk->step(), ++seen) {
       seen_bytes += walk->key().size() + walk->value().size();
     }

@@ -37,7 +37,7 @@ void Cursor::seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base
 
 void Cursor::seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to, Gaps gaps) {
   const versioned::KeyPrefix prefix = state_.prefix(keyspace);
-  const auto [lower, upper] = state_.extent.clamp(from, to);
+  const auto [lower, upper] = state_.meta.extent.clamp(from, to);
   port::FamilyRange range{
       .family = port::Family::data, .lower = {}, .upper = {}, .shows_gaps = gaps == Gaps::shown};
   versioned::append_key(range.lower, prefix, lower);
@@ -46,10 +46,10 @@ void Cursor::seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteVie
   } else {
     versioned::append_key(range.upper, prefix, upper);
   }
-  Pending::visible({&state_.pending, &state_.leaving, &state_.below_trial}, range.lower,
-                   range.upper, slots_);
+  Pending::visible({&state_.buffer.pending, &state_.buffer.leaving, &state_.buffer.below_trial},
+                   range.lower, range.upper, slots_);
   std::ranges::make_heap(slots_, Later{forward_});
-  if (state_.engine_is_void()) {
+  if (state_.buffer.engine_is_void()) {
     range.upper = range.lower;
   }
   engine_ = state_.engine.iterate(range);

@@ -34,7 +34,7 @@ class Cursor {
   void advance();
   // Valid until the next move, both of them.
   [[nodiscard]] base::ByteView position() const;
-  [[nodiscard]] base::ByteView user_key() const { return state_.extent.key_at(position()); }
+  [[nodiscard]] base::ByteView user_key() const { return state_.meta.extent.key_at(position()); }
   // False when the key has expired. Errors: corruption.
   [[nodiscard]] base::Result<bool> read(Live& live) const;
   // Errors: what ended the walk (io_error, corruption).

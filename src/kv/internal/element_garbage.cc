@@ -47,7 +47,7 @@ void ElementGarbage::reset() {
 
 // Most shards have no large collection, and then nobody has to look again.
 base::Result<bool> ElementGarbage::has_rows() const {
-  for (auto& [lower, upper] : state_.extent.stored_elements()) {
+  for (auto& [lower, upper] : state_.meta.extent.stored_elements()) {
     const auto it = state_.engine.iterate(
         {.family = kElementFamily, .lower = std::move(lower), .upper = std::move(upper)});
     it->seek_first();
@@ -71,8 +71,8 @@ base::Result<bool> ElementGarbage::is_due() {
     return false;
   }
   OSTRAKA_ASSIGN(const bool any, has_rows());
-  if (!any && state_.elements.is_idle()) {
-    state_.orphans.begin_look(state_.stored_index);
+  if (!any && state_.buffer.elements.is_idle()) {
+    state_.orphans.begin_look(state_.buffer.stored_index);
     state_.orphans.end_look(false);
   }
   return any;
@@ -80,7 +80,7 @@ base::Result<bool> ElementGarbage::is_due() {
 
 bool ElementGarbage::has_known() const {
   const auto& known = state_.orphans.known();
-  return !known.empty() && known.front().left_at <= state_.stored_index;
+  return !known.empty() && known.front().left_at <= state_.buffer.stored_index;
 }
 
 base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
@@ -94,7 +94,7 @@ base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
     }
   }
   if (!sweeping_ && pause_ == 0 && state_.orphans.is_doubtful()) {
-    state_.orphans.begin_look(state_.stored_index);
+    state_.orphans.begin_look(state_.buffer.stored_index);
     sweeping_ = true;
     from_.clear();
     met_any_ = false;
@@ -108,7 +108,7 @@ base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
 }
 
 base::Status ElementGarbage::sweep(std::size_t budget, port::WriteBatch& batch) {
-  for (auto& [lower, upper] : state_.extent.stored_elements()) {
+  for (auto& [lower, upper] : state_.meta.extent.stored_elements()) {
     if (!upper.empty() && from_ >= upper) {
       continue;
     }
@@ -185,7 +185,7 @@ base::Status ElementGarbage::dispose(base::ByteView rows, port::WriteBatch& batc
     batch.put(kElementFamily, mark, record_);
   }
   state_.orphans.note_rows();
-  state_.orphans.doubt(state_.stored_index);
+  state_.orphans.doubt(state_.buffer.stored_index);
   return {};
 }
 

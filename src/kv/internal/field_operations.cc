@@ -17,7 +17,8 @@ std::int64_t deadline_given(const codec::Operation& operation, const ShardState&
     return 0;
   }
   const bool from_now = (operation.flags & codec::kFieldFromNow) != 0;
-  const std::int64_t from = from_now ? std::min(state.applied.log_time.as_milliseconds(), kMax) : 0;
+  const std::int64_t from =
+      from_now ? std::min(state.meta.applied.log_time.as_milliseconds(), kMax) : 0;
   return std::clamp<std::int64_t>(from + std::clamp(operation.deadline_ms, -kMax, kMax), 1, kMax);
 }
 

@@ -30,7 +30,7 @@ bool is_drained(const ShardState& state, std::int64_t until_ms) {
   const auto is_staged = [until_ms](const KeyClaim& claim) {
     return claim.is_staged() && claim.heard_ms < until_ms;
   };
-  return !state.extent.bounds().has_value() ||
+  return !state.meta.extent.bounds().has_value() ||
          (!(claims.seal().has_value() && is_staged(*claims.seal())) &&
           std::ranges::none_of(claims.queues().all(),
                                [&](const auto& row) { return is_staged(row->value.front()); }) &&
@@ -54,8 +54,8 @@ void begin_round(ShardState& state, model::KeyspaceId keyspace, const Gate& befo
 
 void open_filled(ShardState& state, const codec::GateOrder& order) {
   // What had expired in its old place must not come back.
-  state.applied.log_time =
-      std::max(state.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
+  state.meta.applied.log_time =
+      std::max(state.meta.applied.log_time, base::WallTime::from_milliseconds(order.log_time_ms));
   state.begin_moment();
   state.past.reach(Past::bounded(order.moment) + 1);  // behind the transactions that it holds
   state.write_at(state.past.now());
@@ -109,11 +109,11 @@ base::Status Operations::set_gate(const Operation& operation, Writer& out) {
     open_filled(state_, *order);
   }
   state_.gates.set(keyspace, gate);
-  const std::int64_t log_time_ms = state_.applied.log_time.as_milliseconds();
+  const std::int64_t log_time_ms = state_.meta.applied.log_time.as_milliseconds();
   const std::int64_t drained_until_ms = gate.state == GateState::leaving
                                             ? log_time_ms - codec::kClaimLeaseMs
                                             : std::numeric_limits<std::int64_t>::max();
-  const auto& bounds = state_.extent.bounds();
+  const auto& bounds = state_.meta.extent.bounds();
   codec::write_gate_report({.upper = bounds.has_value() ? bounds->upper : std::string(),
                             .state = gate.state,
                             .round = gate.round,

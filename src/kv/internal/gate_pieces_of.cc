@@ -108,7 +108,7 @@ class PageMaker {
   }
 
   void write(bool is_last, codec::ResultWriter& out) const {
-    const auto& bounds = state_.extent.bounds();
+    const auto& bounds = state_.meta.extent.bounds();
     const std::string cursor = is_last ? std::string() : encode_place(place_);
     codec::write_piece_page({.upper = bounds.has_value() ? bounds->upper : base::ByteView(),
                              .cursor = cursor,
@@ -177,7 +177,7 @@ class PageMaker {
     OSTRAKA_ASSIGN(const Root root, decode_root(live.value));
     std::string rows;
     append_rows_of(rows, prefix_, root);
-    const auto walk = state_.elements.walk(
+    const auto walk = state_.buffer.elements.walk(
         {.lower = rows + place_.row, .upper = rows + kBehindRows}, Elements::Kept::no);
     // One row at least: the page may have begun here.
     for (; walk->valid() && (rows_.empty() || has_room()); walk->step()) {
@@ -192,7 +192,7 @@ class PageMaker {
   }
 
   [[nodiscard]] base::Result<bool> add_marked_record() {
-    const base::ByteView key = state_.extent.key_at(base::ByteView(place_.at).substr(1));
+    const base::ByteView key = state_.meta.extent.key_at(base::ByteView(place_.at).substr(1));
     Live live;
     OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
     if (is_stored(is_live, live)) {
@@ -207,8 +207,8 @@ class PageMaker {
                                               std::string& key, Live& live) {
     std::string renamed;
     OSTRAKA_ASSIGN(const bool was_renamed,
-                   state_.elements.get(rows + static_cast<char>(Part::owner), renamed));
-    key = state_.extent.key_at(was_renamed ? renamed : home);
+                   state_.buffer.elements.get(rows + static_cast<char>(Part::owner), renamed));
+    key = state_.meta.extent.key_at(was_renamed ? renamed : home);
     OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
     if (!is_stored(is_live, live) || live.type == 0 || !is_spread(live.value)) {
       return false;
@@ -253,7 +253,7 @@ class PageMaker {
     for (; marks.valid() && marks.key().starts_with(own_marks) && (rows_.empty() || has_room());
          marks.next()) {
       const std::string element(marks.key().substr(own_marks.size()));
-      OSTRAKA_ASSIGN(const bool is_there, state_.elements.get(rows + element, value));
+      OSTRAKA_ASSIGN(const bool is_there, state_.buffer.elements.get(rows + element, value));
       add_row(element, is_there ? std::optional<base::ByteView>(value) : std::nullopt);
     }
     end_rows(key);
@@ -291,7 +291,7 @@ base::Status tell_pieces(LiveKeys& keys, const codec::Operation& operation,
     out.nil();
     return {};
   }
-  if (state.stored_index < state.gates.changed_at()) {
+  if (state.buffer.stored_index < state.gates.changed_at()) {
     OSTRAKA_TRY(state.write());  // marks are read from the engine
   }
   PageMaker page(keys, operation.keyspace, std::min<std::size_t>(wish.bytes, kPageBytesMax),

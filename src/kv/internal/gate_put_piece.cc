@@ -80,7 +80,7 @@ class PieceTaker {
       state_.orphans.note_rows();
       std::string rows;
       append_rows_of(rows, slot->key, *root);
-      state_.elements.fence(rows);
+      state_.buffer.elements.fence(rows);
     }
     slot->type = given.type;
     encode_root(*root, slot->value);
@@ -107,7 +107,7 @@ class PieceTaker {
       }
       row.resize(common);
       row.append(element);
-      is_there ? state_.elements.put(row, value) : state_.elements.remove(row);
+      is_there ? state_.buffer.elements.put(row, value) : state_.buffer.elements.remove(row);
     }
     return true;
   }
@@ -145,9 +145,9 @@ base::Status put_piece(LiveKeys& keys, const codec::Operation& operation, model:
   }
   // Nobody is told, and it happens before all deadlines: the source may yet take one away.
   const ShardState::Observers observers = state.begin_trying();
-  const base::WallTime present = std::exchange(state.applied.log_time, base::WallTime());
+  const base::WallTime present = std::exchange(state.meta.applied.log_time, base::WallTime());
   const base::Result<bool> is_taken = PieceTaker(keys, operation, index).take();
-  state.applied.log_time = present;
+  state.meta.applied.log_time = present;
   state.end_trying(observers);
   OSTRAKA_TRY(is_taken);
   *is_taken ? out.ok() : out.failure(codec::Failure::bad_arguments);

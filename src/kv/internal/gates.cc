@@ -81,8 +81,8 @@ void Gates::set(model::KeyspaceId keyspace, const Gate& gate) {
                    "a closed source serves again only after it was refilled");
   }
   gates_[keyspace] = gate;
-  put_gate(*state_.batch, state_.shard, keyspace, gate);
-  changed_at_ = state_.applied.index.next();
+  put_gate(*state_.buffer.batch, state_.shard, keyspace, gate);
+  changed_at_ = state_.meta.applied.index.next();
   publish();
 }
 
@@ -97,10 +97,10 @@ void Gates::publish() {
       barred.push_back(keyspace);
     }
   }
-  state_.extent.set_barred(std::move(barred));
-  state_.elements.on_write = nullptr;
+  state_.meta.extent.set_barred(std::move(barred));
+  state_.buffer.elements.on_write = nullptr;
   if (marks_) {
-    state_.elements.on_write = [this](base::ByteView row) { mark(row, {}); };
+    state_.buffer.elements.on_write = [this](base::ByteView row) { mark(row, {}); };
   }
 }
 
@@ -123,8 +123,9 @@ void Gates::mark(base::ByteView stored, base::ByteView kind) {
   const base::Result<versioned::StoredKey> key = versioned::decode_key(stored);
   for (const auto& [keyspace, gate] : gates_) {
     if (gate.marks() && key.has_value() && key->prefix == gate.marked) {
-      state_.batch->put(port::Family::meta,
-                        marks_of(keyspace, gate.round).append(kind).append(key->user_key), {});
+      state_.buffer.batch->put(port::Family::meta,
+                               marks_of(keyspace, gate.round).append(kind).append(key->user_key),
+                               {});
     }
   }
 }
@@ -138,8 +139,8 @@ std::string Gates::marks_of(model::KeyspaceId keyspace, std::uint64_t round) con
 
 void Gates::drop_marks_before(model::KeyspaceId keyspace, std::uint64_t round) {
   if (round > 1) {
-    state_.batch->remove_range(port::Family::meta, marks_of(keyspace, 0),
-                               marks_of(keyspace, round));
+    state_.buffer.batch->remove_range(port::Family::meta, marks_of(keyspace, 0),
+                                      marks_of(keyspace, round));
   }
 }
 
@@ -152,7 +153,7 @@ void Gates::copy_to(model::ShardId shard, bool has_lost) const {
   for (const auto& [keyspace, own] : gates_) {
     Gate gate = own;
     gate.is_spoiled = gate.is_spoiled || (has_lost && gate.state != codec::GateState::open);
-    put_gate(*state_.batch, shard, keyspace, gate);
+    put_gate(*state_.buffer.batch, shard, keyspace, gate);
   }
 }
 

@@ -31,18 +31,18 @@ codec::Moment KeptFlush::moment_in(codec::EntryReader commands) const {
 // Should the entry not do it, being sent out of turn, a later one will, at the same moment.
 base::Result<bool> KeptFlush::step(codec::EntryReader commands, model::LogIndex index) {
   const codec::Moment moment = moment_in(commands);
-  if (moment <= codec::kTimeless || !state_.extent.bounds().has_value()) {
+  if (moment <= codec::kTimeless || !state_.meta.extent.bounds().has_value()) {
     return true;
   }
   OSTRAKA_TRY(state_.write());
   if (std::exchange(index_, index) != index) {
     from_.clear();
   }
-  const auto [lower, upper] = stored_interval(*state_.extent.bounds());
+  const auto [lower, upper] = stored_interval(*state_.meta.extent.bounds());
   const auto it = state_.engine.iterate(
       {.family = port::Family::data, .lower = std::max(lower, from_), .upper = upper});
   const auto batch = state_.engine.new_batch();
-  const std::uint64_t version = index.value() + state_.merge.version_offset;
+  const std::uint64_t version = index.value() + state_.meta.merge.version_offset;
   for (it->seek_first(); it->valid() && batch->bytes() < kFlushCopiedBytes; it->next()) {
     batch->put(kFormerFamily, former_key(formers_of(Former::record, it->key()), moment, version, 0),
                encode_former(it->value()));

@@ -21,15 +21,15 @@ constexpr std::size_t kCapacityKept = std::size_t{1} << 16;
 void LiveKeys::select(model::KeyspaceId keyspace, base::ByteView key) {
   key_.clear();
   versioned::append_prefix(key_, state_.prefix(keyspace));
-  state_.extent.append_position(key_, key);
+  state_.meta.extent.append_position(key_, key);
   hash_ = base::hash64(key_);
 }
 
 base::Result<bool> LiveKeys::load(CachedRecord& record) {
-  if (state_.cache.find(key_, hash_, record)) {
+  if (state_.buffer.cache.find(key_, hash_, record)) {
     return true;
   }
-  if (state_.engine_is_void()) {
+  if (state_.buffer.engine_is_void()) {
     return false;
   }
   OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, key_, record_));
@@ -42,16 +42,16 @@ base::Result<bool> LiveKeys::load(CachedRecord& record) {
             .version = stored.header.version.high,
             .type = stored.header.type};
   if (!state_.rests) {
-    state_.cache.put(key_, hash_, record);
+    state_.buffer.cache.put(key_, hash_, record);
   }
   return true;
 }
 
 base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key, Live& live) {
   select(keyspace, key);
-  const Slot* slot = state_.pending.find(key_, hash_);
+  const Slot* slot = state_.buffer.pending.find(key_, hash_);
   if (slot == nullptr) {
-    slot = state_.find_older(key_, hash_);
+    slot = state_.buffer.find_older(key_, hash_);
   }
   if (slot != nullptr) {
     live = {.value = slot->value,
@@ -71,15 +71,15 @@ base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key
 
 base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView key) {
   select(keyspace, key);
-  if (Slot* slot = state_.pending.find(key_, hash_); slot != nullptr) {
+  if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
     return slot;
   }
-  if (const Slot* leaving = state_.find_older(key_, hash_); leaving != nullptr) {
-    return &state_.pending.add_behind(*leaving);
+  if (const Slot* leaving = state_.buffer.find_older(key_, hash_); leaving != nullptr) {
+    return &state_.buffer.pending.add_behind(*leaving);
   }
   CachedRecord record;
   OSTRAKA_ASSIGN(const bool present, load(record));
-  Slot& slot = state_.pending.add(key_, hash_);
+  Slot& slot = state_.buffer.pending.add(key_, hash_);
   slot.present = present;
   slot.stored_known = true;
   slot.stored_present = present;
@@ -97,27 +97,27 @@ base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView
 
 base::Result<Slot*> LiveKeys::edit_keeping(model::KeyspaceId keyspace, base::ByteView key) {
   OSTRAKA_ASSIGN(Slot* const slot, slot_of(keyspace, key));
-  state_.former.may_change(*slot);
+  state_.buffer.former.may_change(*slot);
   return slot;
 }
 
 Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
-  if (state_.former.is_on()) [[unlikely]] {
+  if (state_.buffer.former.is_on()) [[unlikely]] {
     const base::Result<Slot*> slot = edit_keeping(keyspace, key);
     if (slot.has_value()) {
       return **slot;
     }
-    state_.former.fail(slot.error());
+    state_.buffer.former.fail(slot.error());
   }
   select(keyspace, key);
-  if (Slot* slot = state_.pending.find(key_, hash_); slot != nullptr) {
+  if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
     return *slot;
   }
-  if (const Slot* leaving = state_.find_older(key_, hash_); leaving != nullptr) {
-    return state_.pending.add_behind(*leaving);
+  if (const Slot* leaving = state_.buffer.find_older(key_, hash_); leaving != nullptr) {
+    return state_.buffer.pending.add_behind(*leaving);
   }
-  state_.orphans.doubt(state_.applied.index.next());
-  return state_.pending.add(key_, hash_);
+  state_.orphans.doubt(state_.meta.applied.index.next());
+  return state_.buffer.pending.add(key_, hash_);
 }
 
 void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_ms) {
@@ -133,8 +133,8 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_
   if (!slot.dirty || !planted(base::PlantedBug::kv_version_of_first_write)) {
     slot.version = index.value();
   }
-  if (state_.former.is_on()) [[unlikely]] {
-    state_.former.has_changed(slot);
+  if (state_.buffer.former.is_on()) [[unlikely]] {
+    state_.buffer.former.has_changed(slot);
   }
   slot.present = true;
   slot.dirty = true;
@@ -144,7 +144,7 @@ void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_
   if (lifetime.due_ms != 0) {
     state_.deadline_min = std::min(state_.deadline_min, lifetime.due_ms);
   }
-  state_.pending.note_change(slot);
+  state_.buffer.pending.note_change(slot);
   state_.awaited.note(slot.key);
   if (state_.gates.marks()) [[unlikely]] {
     state_.gates.mark_record(slot.key);
@@ -158,7 +158,7 @@ void LiveKeys::release(const Slot& slot) {
   if (const auto root = decode_root(slot.value); root.has_value()) {
     std::string rows;
     append_rows_of(rows, slot.key, *root);
-    state_.orphans.add(std::move(rows), state_.applied.index.next());
+    state_.orphans.add(std::move(rows), state_.meta.applied.index.next());
   }
 }
 
@@ -173,8 +173,8 @@ void LiveKeys::remove(Slot& slot) {
   if (state_.changes.is_on()) [[unlikely]] {
     note_change(slot, false);
   }
-  if (state_.former.is_on()) [[unlikely]] {
-    state_.former.has_changed(slot);
+  if (state_.buffer.former.is_on()) [[unlikely]] {
+    state_.buffer.former.has_changed(slot);
   }
   release(slot);
   state_.awaited.note(slot.key);  // consumers of a stream that is gone wait in vain
@@ -190,7 +190,7 @@ void LiveKeys::remove(Slot& slot) {
   slot.deadline_ms = 0;
   slot.end_ms = 0;
   slot.version = 0;
-  state_.pending.note_change(slot);
+  state_.buffer.pending.note_change(slot);
   if (state_.gates.marks() && !planted(base::PlantedBug::kv_change_unmarked)) [[unlikely]] {
     state_.gates.mark_record(slot.key);
   }

@@ -31,7 +31,7 @@ class LiveKeys {
   // The slot of a key with what the engine holds; use is_live() before looking into it. Errors as
   // above.
   [[nodiscard]] base::Result<Slot*> edit(model::KeyspaceId keyspace, base::ByteView key) {
-    return state_.former.is_on() ? edit_keeping(keyspace, key) : slot_of(keyspace, key);
+    return state_.buffer.former.is_on() ? edit_keeping(keyspace, key) : slot_of(keyspace, key);
   }
   // The slot of a key that will be written or removed whatever it holds: nothing is read,
   // unless the past is kept.

@@ -22,7 +22,7 @@ base::Result<bool> LiveMembers::is_over(base::ByteView name) {
 }
 
 base::Result<std::uint64_t> LiveMembers::count_live() const {
-  const std::int64_t now = state_.applied.log_time.as_milliseconds();
+  const std::int64_t now = state_.meta.applied.log_time.as_milliseconds();
   if (state_.is_reading()) {  // it has to hear of a field that is counted and over by its clock
     OSTRAKA_ASSIGN(const std::int64_t next, deadlines_->first_behind(now));
     static_cast<void>(state_.expired(next));
@@ -64,7 +64,7 @@ base::Status LiveMembers::remove_expired(std::uint64_t count) {
     return {};
   }
   OSTRAKA_ASSIGN(const std::vector<std::string> names,
-                 deadlines_->take_until(state_.applied.log_time.as_milliseconds(), count));
+                 deadlines_->take_until(state_.meta.applied.log_time.as_milliseconds(), count));
   for (const std::string& name : names) {
     stored_.remove_known(Part::members, name);
     state_.changes.note_expired_fields();

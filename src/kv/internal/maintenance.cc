@@ -87,7 +87,7 @@ base::Result<Maintenance::Ending> Maintenance::ending_at(base::ByteView index_ke
   const base::ByteView stored = index_key.substr(kExpiryPrefixBytes);
   OSTRAKA_ASSIGN(const versioned::StoredKey key, versioned::decode_key(stored));
   if (key.prefix.generation != state_.keyspaces.generation(key.prefix.keyspace) ||
-      !state_.extent.holds(key.prefix.keyspace, key.user_key)) {
+      !state_.meta.extent.holds(key.prefix.keyspace, key.user_key)) {
     return Ending::nothing;
   }
   OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, stored, record_));
@@ -110,7 +110,7 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     return std::string();
   }
   OSTRAKA_TRY(state_.write());  // the index is read from the engine
-  note_indexed(state_.take_first_indexed());
+  note_indexed(state_.buffer.take_first_indexed());
   OSTRAKA_TRY(find_front());
   state_.deadline_min = deadline_of(front_);
   if (now.as_milliseconds() < state_.deadline_min) {
@@ -136,12 +136,12 @@ base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::
     }
     OSTRAKA_ASSIGN(const versioned::StoredKey key,
                    versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
-    if (state_.claims.is_staged(state_.extent.key_at(key.user_key)) ||
-        state_.extent.is_barred(state_.keyspaces.seen_as(key.prefix.keyspace))) {
+    if (state_.claims.is_staged(state_.meta.extent.key_at(key.user_key)) ||
+        state_.meta.extent.is_barred(state_.keyspaces.seen_as(key.prefix.keyspace))) {
       continue;  // it would be proposed again and again, in vain
     }
     due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
-                   .key = std::string(state_.extent.key_at(key.user_key)),
+                   .key = std::string(state_.meta.extent.key_at(key.user_key)),
                    .loses_fields = ending == Ending::fields});
   }
   OSTRAKA_TRY(it->status());
@@ -169,11 +169,11 @@ base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
   std::size_t budget = max_keys;
   OSTRAKA_ASSIGN(const bool more, sweep_index(budget));
   OSTRAKA_TRY(write());
-  return more || more_elements || more_formers || state_.unindexed.has_value();
+  return more || more_elements || more_formers || state_.meta.unindexed.has_value();
 }
 
 base::Result<bool> Maintenance::collect_elements() {
-  if (state_.is_writing()) {
+  if (state_.buffer.is_writing()) {
     return false;
   }
   OSTRAKA_ASSIGN(const bool is_due, elements_.is_due());
@@ -191,13 +191,13 @@ base::Result<bool> Maintenance::collect_elements() {
 // Entries and the position up to which there are all of them go to the engine together, so a
 // restart goes on there. What is written meanwhile has its entries by itself.
 base::Status Maintenance::build_index(std::size_t budget) {
-  if (!state_.unindexed.has_value()) {
+  if (!state_.meta.unindexed.has_value()) {
     return {};
   }
-  const auto [lower, upper] = stored_interval(*state_.extent.bounds());
+  const auto [lower, upper] = stored_interval(*state_.meta.extent.bounds());
   const auto it = state_.engine.iterate(
       {.family = port::Family::data,
-       .lower = lower.substr(0, versioned::kKeyPrefixBytes) + *state_.unindexed,
+       .lower = lower.substr(0, versioned::kKeyPrefixBytes) + *state_.meta.unindexed,
        .upper = upper});
   std::string entry;
   std::size_t bytes = 0;  // large values lie apart, and are read from the disk
@@ -224,7 +224,7 @@ base::Status Maintenance::build_index(std::size_t budget) {
     batch_->remove(port::Family::meta, key);
   }
   OSTRAKA_TRY(write());  // refused: all of it again the next time
-  state_.unindexed = std::move(next);
+  state_.meta.unindexed = std::move(next);
   return {};
 }
 
@@ -254,12 +254,12 @@ base::Result<bool> Maintenance::has_garbage() {
   if (!generations.empty()) {
     return true;
   }
-  note_indexed(state_.take_first_indexed());
+  note_indexed(state_.buffer.take_first_indexed());
   if (state_.expired(deadline_of(front_))) {
     OSTRAKA_TRY(find_front());
   }
   return state_.expired(deadline_of(front_)) || !sweep_from_.empty() ||
-         state_.unindexed.has_value();
+         state_.meta.unindexed.has_value();
 }
 
 // One removal for all keys of the old generations, however many: a walk through them would read
@@ -287,7 +287,7 @@ base::Status Maintenance::collect_generations() {
 
 // Entries of keys that have expired but still wait for the leader's command are passed over.
 base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
-  note_indexed(state_.take_first_indexed());
+  note_indexed(state_.buffer.take_first_indexed());
   const auto it = walk_index(std::max(front_, sweep_from_));
   for (; it->valid(); it->next()) {
     OSTRAKA_ASSIGN(const std::int64_t deadline, deadline_at(*it));

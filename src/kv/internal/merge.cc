@@ -4,6 +4,7 @@
 #include "codec/directory.h"
 #include "kv/internal/meta_record.h"
 #include "kv/internal/stored.h"
+#include "kv/state/shard_part.h"
 #include "model/cluster_version.h"
 
 #include <algorithm>
@@ -15,58 +16,43 @@
 namespace ostraka::kv {
 namespace {
 
-// Deadlines of keys from `position` on may be missing in the expiry index.
-void build_index_from(ShardState& state, std::string position) {
-  std::string record;
-  encode_unindexed(position, record);
-  state.batch->put(port::Family::meta, meta_key(state.shard, MetaKind::unindexed), record);
-  state.unindexed = std::move(position);
-  state.deadline_min = std::numeric_limits<std::int64_t>::min();
-}
-
 void freeze(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
   // The neighbour adopts write intents, but could not take over a lock on the whole shard.
-  OSTRAKA_ASSERT(!state.extent.frozen() && !state.claims.seal().has_value(),
+  OSTRAKA_ASSERT(!state.meta.extent.frozen() && !state.claims.seal().has_value(),
                  "only a serving, unsealed shard is frozen");
-  MergeRecord now = state.merge;
+  MergeRecord now = state.meta.merge;
   now.freeze = {.left = merge.other, .left_epoch = merge.epoch, .at = index, .absorbed = false};
   state.set_merge(now);
   // Whose keys are out of sight takes every entry of the expiry index for a stale one.
-  state.batch->remove(port::Family::meta, meta_key(state.shard, MetaKind::unindexed));
-  state.unindexed.reset();
+  state.buffer.batch->remove(port::Family::meta, meta_key(state.shard, MetaKind::unindexed));
+  state.meta.unindexed.reset();
 }
 
 void raise_epoch(ShardState& state) {
-  model::ShardBounds bounds = *state.extent.bounds();
+  model::ShardBounds bounds = *state.meta.extent.bounds();
   bounds.epoch = bounds.epoch.next();
   state.set_bounds(std::move(bounds));
 }
 
-// The shard has answered wrong_shard for keys that it serves from now on. A pipelined command that
-// was sent behind such a command must be rejected too, or it would overtake the retry.
-void refuse_followers(ShardState& state) {
-  if (state.applied.cluster_version >= model::kClusterVersionPipelineOrder) {
-    state.claims.refusals.note_all(state.claims.refusals.add());
-  }
-}
-
 void thaw(ShardState& state) {
-  OSTRAKA_ASSERT(state.extent.frozen(), "only a frozen shard is thawed");
+  OSTRAKA_ASSERT(state.meta.extent.frozen(), "only a frozen shard is thawed");
   refuse_followers(state);
-  MergeRecord now = state.merge;
+  MergeRecord now = state.meta.merge;
   now.freeze.reset();
   state.set_merge(now);
   raise_epoch(state);  // what was judged before the freeze has not come about
-  build_index_from(state, state.extent.bounds()->lower);
+  build_index_from(state, state.meta.extent.bounds()->lower);
 }
 
 base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::LogIndex index) {
-  OSTRAKA_ASSERT(!state.extent.frozen() && state.extent.bounds()->upper == merge.bounds.lower,
-                 "a serving shard absorbs its right neighbour");
+  OSTRAKA_ASSERT(
+      !state.meta.extent.frozen() && state.meta.extent.bounds()->upper == merge.bounds.lower,
+      "a serving shard absorbs its right neighbour");
   // Else a pending range deletion or write could reach the engine after it, and hit the new keys.
-  OSTRAKA_ASSERT(state.stored_index == state.applied.index && !state.engine_is_void(),
-                 "the engine holds everything before the merge");
-  state.clear_caches();  // what they say of these keys may be from before a split
+  OSTRAKA_ASSERT(
+      state.buffer.stored_index == state.meta.applied.index && !state.buffer.engine_is_void(),
+      "the engine holds everything before the merge");
+  state.buffer.clear_caches();  // what they say of these keys may be from before a split
   state.orphans.reset();
   std::string record;
   const std::string right_key = meta_key(merge.other, MetaKind::merge);
@@ -77,35 +63,33 @@ base::Status absorb(ShardState& state, const codec::ShardMerge& merge, model::Lo
   }
   right.freeze->absorbed = true;
   encode_merge_record(right, record);
-  state.batch->put(port::Family::meta, right_key, record);
+  state.buffer.batch->put(port::Family::meta, right_key, record);
 
-  MergeRecord own = state.merge;
-  if (merge.version > index.value()) {
-    own.version_offset = std::max(own.version_offset, merge.version - index.value());
+  for (const ShardPart* part : shard_parts(PartOrder::merge)) {
+    OSTRAKA_TRY(part->merge(state, merge, index));
   }
-  state.set_merge(own);
-  state.note_removals();
-  OSTRAKA_TRY(state.claims.adopt(state.engine, merge.other));
-  refuse_followers(state);
-  model::ShardBounds bounds = *state.extent.bounds();
-  const std::string begin = std::exchange(bounds.upper, merge.bounds.upper);
-  bounds.epoch = std::max(bounds.epoch, merge.bounds.epoch).next();
-  state.set_bounds(std::move(bounds));
-  build_index_from(state, state.unindexed.has_value() ? std::min(*state.unindexed, begin) : begin);
-  // What had expired there must not come back.
-  state.applied.log_time = std::max(state.applied.log_time, merge.log_time);
-  Past other;
-  OSTRAKA_TRY(other.load(state.engine, merge.other, merge.log_time));
-  state.past.absorb(other, state.applied.log_time);
-  state.former.note_news();
   return {};
 }
 
 }  // namespace
 
+void build_index_from(ShardState& state, std::string position) {
+  std::string record;
+  encode_unindexed(position, record);
+  state.buffer.batch->put(port::Family::meta, meta_key(state.shard, MetaKind::unindexed), record);
+  state.meta.unindexed = std::move(position);
+  state.deadline_min = std::numeric_limits<std::int64_t>::min();
+}
+
+void refuse_followers(ShardState& state) {
+  if (state.meta.applied.cluster_version >= model::kClusterVersionPipelineOrder) {
+    state.claims.refusals.note_all(state.claims.refusals.add());
+  }
+}
+
 bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
-  const std::optional<model::ShardBounds>& own = state.extent.bounds();
-  const std::optional<model::ShardFreeze>& frozen = state.merge.freeze;
+  const std::optional<model::ShardBounds>& own = state.meta.extent.bounds();
+  const std::optional<model::ShardFreeze>& frozen = state.meta.merge.freeze;
   if (!own.has_value() || merge.other == state.shard) {
     return false;
   }
@@ -122,7 +106,7 @@ bool is_due(const ShardState& state, const codec::ShardMerge& merge) {
       return !frozen.has_value() && !is_sealed && own->epoch == merge.epoch &&
              !own->upper.empty() && own->keyspace == merge.bounds.keyspace &&
              own->upper == merge.bounds.lower &&
-             state.applied.configuration_index == merge.configuration;
+             state.meta.applied.configuration_index == merge.configuration;
   }
   return false;
 }

@@ -10,6 +10,8 @@
 #include "kv/internal/shard_state.h"
 #include "model/ids.h"
 
+#include <string>
+
 namespace ostraka::kv {
 
 // Whether the entry says what this shard, as it is now, is to do. Two leaders may have proposed it,
@@ -21,5 +23,13 @@ namespace ostraka::kv {
 // done.
 [[nodiscard]] base::Status merge_shards(ShardState& state, const codec::ShardMerge& merge,
                                         model::LogIndex index);
+
+// Steps that a thaw shares with a merge.
+
+// Deadlines of keys from `position` on may be missing in the expiry index.
+void build_index_from(ShardState& state, std::string position);
+// The shard has answered wrong_shard for keys that it serves from now on. A pipelined command that
+// was sent behind such a command must be rejected too, or it would overtake the retry.
+void refuse_followers(ShardState& state);
 
 }  // namespace ostraka::kv

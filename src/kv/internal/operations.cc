@@ -23,7 +23,7 @@ using codec::OpCode;
 base::Status Operations::execute(std::span<const Operation> operations, model::LogIndex index,
                                  Writer& out) {
   if (!holds_all(operations)) {
-    out.failure(state_.extent.refusal_of(operations));
+    out.failure(state_.meta.extent.refusal_of(operations));
     return {};
   }
   OSTRAKA_ASSIGN(const bool passed, pass_guards(operations, out));
@@ -75,7 +75,7 @@ base::Status Operations::perform_watched(std::span<const Operation> operations, 
 // another shard.
 bool Operations::holds_all(std::span<const Operation> operations) const {
   for (const Operation& operation : operations) {
-    if (!state_.extent.holds(operation)) {
+    if (!state_.meta.extent.holds(operation)) {
       return planted(base::PlantedBug::kv_judges_first_only) && &operation != operations.data();
     }
   }

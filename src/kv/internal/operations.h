@@ -41,7 +41,7 @@ inline constexpr std::size_t kRandomStepsMax = 100;
 
 // Whether the entry that is being applied may write a string of so many bytes, too.
 [[nodiscard]] inline bool may_write(const ShardState& state, std::size_t bytes) {
-  return bytes <= kValueBytesMax && state.pending.entry_bytes() + bytes <= kEntryBytesMax;
+  return bytes <= kValueBytesMax && state.buffer.pending.entry_bytes() + bytes <= kEntryBytesMax;
 }
 
 // Whether the conditions kExpireIf* hold for a key or a field; without a deadline `old_ms` is 0.

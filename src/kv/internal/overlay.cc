@@ -14,29 +14,29 @@ Overlay::Turn::Turn(Overlay& overlay, base::WallTime log_time)
     : overlay_(overlay), observers_(overlay.state_.begin_trying()) {
   ShardState& state = overlay.state_;
   overlay.log_time_ = log_time;
-  std::swap(state.leaving, state.below_trial);
-  std::swap(state.pending, state.leaving);
-  state.elements.begin_trial(overlay.elements_);
+  std::swap(state.buffer.leaving, state.buffer.below_trial);
+  std::swap(state.buffer.pending, state.buffer.leaving);
+  state.buffer.elements.begin_trial(overlay.elements_);
   overlay.exchange();
 }
 
 Overlay::Turn::~Turn() {
   ShardState& state = overlay_.state_;
   overlay_.exchange();
-  state.elements.end_trial(overlay_.elements_);
-  std::swap(state.pending, state.leaving);
-  std::swap(state.leaving, state.below_trial);
+  state.buffer.elements.end_trial(overlay_.elements_);
+  std::swap(state.buffer.pending, state.buffer.leaving);
+  std::swap(state.buffer.leaving, state.buffer.below_trial);
   state.end_trying(observers_);
 }
 
 void Overlay::exchange() {
-  std::swap(state_.pending, pending_);
+  std::swap(state_.buffer.pending, pending_);
   state_.orphans.swap(orphans_);
   std::swap(state_.keyspaces, keyspaces_);
-  std::swap(state_.batch, batch_);
+  std::swap(state_.buffer.batch, batch_);
   std::swap(state_.deadline_min, deadline_min_);
   std::swap(state_.expired_keys, expired_keys_);
-  std::swap(state_.applied.log_time, log_time_);
+  std::swap(state_.meta.applied.log_time, log_time_);
 }
 
 }  // namespace ostraka::kv

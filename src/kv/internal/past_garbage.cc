@@ -27,7 +27,7 @@ void PastGarbage::reset() {
 
 bool PastGarbage::is_due() {
   const Past& past = state_.past;
-  may_have_rows_ = state_.former.take_news() || may_have_rows_ || past.is_kept();
+  may_have_rows_ = state_.buffer.former.take_news() || may_have_rows_ || past.is_kept();
   if (!past.is_kept()) {
     return std::exchange(may_have_rows_, false);
   }
@@ -36,21 +36,22 @@ bool PastGarbage::is_due() {
 }
 
 base::Result<bool> PastGarbage::collect(port::WriteBatch& batch) {
-  if (state_.extent.frozen() || (!from_.has_value() && !is_due())) {
+  if (state_.meta.extent.frozen() || (!from_.has_value() && !is_due())) {
     return false;
   }
   if (!from_.has_value()) {
-    if (!state_.past.is_kept() && state_.former.is_unwritten(state_.past.now())) {  // the last ones
+    if (!state_.past.is_kept() &&
+        state_.buffer.former.is_unwritten(state_.past.now())) {  // the last ones
       may_have_rows_ = true;
       OSTRAKA_TRY(state_.write());
-      state_.former.note_written();
+      state_.buffer.former.note_written();
       may_have_rows_ = false;
     }
     looked_since_ = state_.past.since();
     from_.emplace();
   }
   spent_ = 0;
-  for (const auto& [lower, upper] : state_.extent.stored_formers()) {
+  for (const auto& [lower, upper] : state_.meta.extent.stored_formers()) {
     const auto it = state_.engine.iterate(
         {.family = kFormerFamily, .lower = std::max(lower, *from_), .upper = upper});
     for (it->seek_first(); it->valid(); spent_ += kStepsOfSearch) {

@@ -9,7 +9,7 @@ namespace ostraka::kv {
 namespace {
 
 void tell_past_status(const ShardState& state, codec::ResultWriter& out) {
-  const std::optional<model::ShardBounds>& bounds = state.extent.bounds();
+  const std::optional<model::ShardBounds>& bounds = state.meta.extent.bounds();
   codec::write_past_status({.upper = bounds.has_value() ? bounds->upper : std::string(),
                             .now = state.past.now(),
                             .since = state.past.since(),

@@ -64,15 +64,15 @@ base::Status PastReads::read(const codec::Operation& first, codec::CommandReader
   if (!admits(command, out)) {
     return {};
   }
-  if (state_.former.is_unwritten(first.number)) {
+  if (state_.buffer.former.is_unwritten(first.number)) {
     OSTRAKA_TRY(state_.write());
-    state_.former.note_written();
+    state_.buffer.former.note_written();
   }
   if (reader_ == nullptr) {
     reader_ = std::make_unique<Reader>(state_);
   }
-  OSTRAKA_TRY(reader_->view.show(state_.extent.bounds(), state_.keyspaces, first.number));
-  reader_->view.state.applied.log_time = base::WallTime::from_milliseconds(
+  OSTRAKA_TRY(reader_->view.show(state_.meta.extent.bounds(), state_.keyspaces, first.number));
+  reader_->view.state.meta.applied.log_time = base::WallTime::from_milliseconds(
       first.deadline_ms > 0 ? first.deadline_ms : first.number / codec::kMomentsPerMs);
   reader_->view.state.begin_read(nullptr);
   base::Status status = reader_->answer(command, out);
@@ -94,9 +94,10 @@ bool PastReads::admits(std::span<const codec::Operation> operations,
   if (!std::ranges::all_of(operations.subspan(1), can_be_of_past) ||
       (is_of_rows && operations.size() > 1)) {
     out.failure(codec::Failure::bad_arguments);
-  } else if (state_.extent.frozen() ||
-             any([this](const codec::Operation& each) { return !state_.extent.holds(each); })) {
-    out.failure(state_.extent.refusal_of(operations));
+  } else if (state_.meta.extent.frozen() || any([this](const codec::Operation& each) {
+               return !state_.meta.extent.holds(each);
+             })) {
+    out.failure(state_.meta.extent.refusal_of(operations));
   } else if (!state_.past.is_kept() || earliest < state_.past.since()) {
     out.failure(codec::Failure::past_is_gone);
   } else if (!is_closed) {

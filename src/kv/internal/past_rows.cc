@@ -56,7 +56,7 @@ class RowTeller {
         position_(operation.key) {}
 
   base::Status tell(codec::ResultWriter& out) {
-    const std::optional<model::ShardBounds>& bounds = view_.state.extent.bounds();
+    const std::optional<model::ShardBounds>& bounds = view_.state.meta.extent.bounds();
     OSTRAKA_ASSIGN(const bool has_more,
                    bounds.has_value() ? add_of_piece(*bounds) : add_of_whole());
     std::string cursor = static_cast<char>(kind_) + from_;
@@ -120,7 +120,7 @@ class RowTeller {
     if (from_.size() > versioned::kKeyPrefixBytes) {
       return versioned::decode_key(from_)->prefix;
     }
-    for (const auto& [lower, upper] : view_.state.extent.stored()) {
+    for (const auto& [lower, upper] : view_.state.meta.extent.stored()) {
       for (const port::Family family : {port::Family::data, kFormerFamily}) {
         const auto it = view_.real_engine.iterate(
             {.family = family, .lower = std::max(lower, from_), .upper = upper});

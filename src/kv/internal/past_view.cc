@@ -31,7 +31,7 @@ PastView::PastView(port::Engine& real, const StateMachineOptions& options, std::
 base::Status PastView::show(const std::optional<model::ShardBounds>& bounds,
                             const Keyspaces& present, codec::Moment moment) {
   engine.set_moment(moment);
-  if (!state.check_epoch().has_value()) {
+  if (!state.buffer.check_epoch().has_value()) {
     OSTRAKA_TRY(state.load());  // of nothing: it takes up the engine's epoch
   }
   state.is_changed_later = [this, moment](base::ByteView key,
@@ -46,8 +46,8 @@ base::Status PastView::show(const std::optional<model::ShardBounds>& bounds,
     return later == version;
   };
   state.rests = true;
-  state.clear_caches();
-  state.extent.set_bounds(bounds);
+  state.buffer.clear_caches();
+  state.meta.extent.set_bounds(bounds);
   OSTRAKA_ASSIGN(state.keyspaces, keyspaces_at(real_engine, state.options, present, moment));
   return {};
 }

@@ -25,8 +25,8 @@ struct PastView {
   // `options` are those of the shard; `passed_max` as of PastEngine.
   PastView(port::Engine& real, const StateMachineOptions& options, std::size_t passed_max);
 
-  // Nothing has expired in it until `state.applied.log_time` says so: a moment may be far ahead of
-  // the log time. Errors: as keyspaces_at().
+  // Nothing has expired in it until `state.meta.applied.log_time` says so: a moment may be far
+  // ahead of the log time. Errors: as keyspaces_at().
   [[nodiscard]] base::Status show(const std::optional<model::ShardBounds>& bounds,
                                   const Keyspaces& present, codec::Moment moment);
 

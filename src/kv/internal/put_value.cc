@@ -134,7 +134,7 @@ base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model:
     return {};
   }
   // Before all deadlines: so it does the same at any time, and a transaction need not try it.
-  base::WallTime& log_time = keys.state().applied.log_time;
+  base::WallTime& log_time = keys.state().meta.applied.log_time;
   const base::WallTime present = std::exchange(log_time, base::WallTime());
   base::Status status;
   if (whole->type == codec::DataType::string) {

@@ -115,7 +115,7 @@ base::Status Operations::scan(const Operation& operation, Writer& out) {
   }
   OSTRAKA_TRY(cursor_.status());
   base::ByteView next =
-      forward ? state_.extent.behind(operation.key2) : state_.extent.below(operation.key);
+      forward ? state_.meta.extent.behind(operation.key2) : state_.meta.extent.below(operation.key);
   if (cursor_.valid()) {
     next = forward ? cursor_.position() : base::ByteView(last);
   }
@@ -146,7 +146,7 @@ base::Result<bool> Operations::has_keys(const Operation& check) {
 base::Result<std::size_t> Operations::count_keys(model::KeyspaceId keyspace, std::string& next,
                                                  CountLimits limits, KeyCount& count) {
   const Walk walk(cursor_);
-  const std::int64_t now_ms = state_.applied.log_time.as_milliseconds();
+  const std::int64_t now_ms = state_.meta.applied.log_time.as_milliseconds();
   cursor_.seek_forward(keyspace, next, limits.end, gaps_of(limits.timed));
   std::size_t examined = 0;
   std::size_t bytes = 0;
@@ -182,14 +182,15 @@ base::Status Operations::count(const Operation& operation, Writer& out) {
               .bytes = kScanBytesMax};
   }
   // Of whole keyspaces the first release counted all, and an entry means the same for ever.
-  const base::ByteView end = state_.extent.bounds().has_value() ? operation.key2 : base::ByteView();
+  const base::ByteView end =
+      state_.meta.extent.bounds().has_value() ? operation.key2 : base::ByteView();
   limits.end = end;
   limits.timed = is_timed(operation, kCountKeysMax);
   std::string next(operation.key);
   KeyCount count;
   OSTRAKA_TRY(count_keys(operation.keyspace, next, limits, count));
   if (next.empty()) {
-    next = state_.extent.behind(end);
+    next = state_.meta.extent.behind(end);
   }
   const bool with_deadlines = (operation.flags & codec::kCountDeadlines) != 0;
   if (!next.empty() || with_deadlines) {
@@ -271,7 +272,7 @@ base::Status Operations::random_key(const Operation& operation, Writer& out) {
     key.clear();
     OSTRAKA_ASSIGN(found, first_live(operation.keyspace, key));
   }
-  found ? out.bytes(state_.extent.key_at(key)) : out.nil();
+  found ? out.bytes(state_.meta.extent.key_at(key)) : out.nil();
   return {};
 }
 

@@ -86,7 +86,7 @@ SessionHead* Sessions::find(model::SessionId id, std::uint64_t first_serial) {
     SessionHead& head = heads_[id];
     head.last = first_serial - 1;
     head.floor = head.last;
-    head.active_ms = state_.applied.log_time.as_milliseconds();
+    head.active_ms = state_.meta.applied.log_time.as_milliseconds();
     return &head;
   }
   return nullptr;
@@ -107,7 +107,7 @@ void Sessions::add(model::SessionId id) {
 }
 
 void Sessions::expire() {
-  const std::int64_t now = state_.applied.log_time.as_milliseconds();
+  const std::int64_t now = state_.meta.applied.log_time.as_milliseconds();
   if (now < next_expiry_ms_) {
     return;
   }
@@ -152,8 +152,8 @@ void Sessions::end(std::map<model::SessionId, SessionHead>::iterator session) {
   const model::SessionId id = session->first;
   session_key(key_, state_.shard, id, 0);
   session_key(upper_, state_.shard, id, std::numeric_limits<std::uint64_t>::max());
-  state_.batch->remove_range(port::Family::session, key_, upper_);
-  state_.replies.drop(id);
+  state_.buffer.batch->remove_range(port::Family::session, key_, upper_);
+  state_.buffer.replies.drop(id);
   heads_.erase(session);
 }
 
@@ -174,7 +174,7 @@ void Sessions::close_record(model::SessionId id, SessionHead& head, std::uint64_
   const std::uint64_t kept = state_.limits.replies_kept_max;
   head.floor = std::max(
       {head.floor, std::min(acknowledged, head.last), head.last > kept ? head.last - kept : 0});
-  head.active_ms = state_.applied.log_time.as_milliseconds();
+  head.active_ms = state_.meta.applied.log_time.as_milliseconds();
   next_expiry_ms_ =
       std::min(next_expiry_ms_, saturating_add(head.active_ms, state_.limits.expiry_ms));
   key_.clear();
@@ -188,11 +188,11 @@ void Sessions::close_record(model::SessionId id, SessionHead& head, std::uint64_
   const base::ByteView record = base::ByteView(arena).substr(record_offset_);
   if (record_replies_ == 0) {
     session_key(key_, state_.shard, id, 0);
-    state_.batch->put(port::Family::session, key_, record);
+    state_.buffer.batch->put(port::Family::session, key_, record);
     return;
   }
   const std::uint64_t first = head.last - record_replies_ + 1;
-  state_.replies.add(id, first, record, head.floor);
+  state_.buffer.replies.add(id, first, record, head.floor);
   head.records.push_back(first);
   forget(id, head);
 }
@@ -206,7 +206,7 @@ void Sessions::forget(model::SessionId id, SessionHead& head) {
       std::prev(std::ranges::upper_bound(head.records, head.floor + 1), 1) - head.records.begin();
   const std::uint64_t first = head.records.front();
   head.records.erase(head.records.begin(), head.records.begin() + keep_from);
-  state_.replies.remove(id, first, head.records.front());
+  state_.buffer.replies.remove(id, first, head.records.front());
 }
 
 base::Status Sessions::get(model::SessionId id, std::uint64_t first, std::string& record) {

@@ -1,51 +1,29 @@
 #include "kv/internal/state_hash.h"
 
+#include "base/assert.h"
 #include "base/hash.h"
-#include "codec/configuration.h"
-#include "codec/directory.h"
 #include "kv/internal/collection.h"
 #include "kv/internal/lifetime.h"
-#include "kv/internal/stored.h"
+#include "kv/state/shard_part.h"
 #include "versioned/record.h"
 
 #include <string>
+#include <utility>
 
 namespace ostraka::kv {
 namespace {
 
-// One after the other: the hash so far seeds the next.
-class Chain {
- public:
-  // What `piece` holds, which is emptied.
-  void add(std::string& piece) {
-    value_ = base::hash64(piece, value_);
-    piece.clear();
-  }
-  [[nodiscard]] std::uint64_t value() const { return value_; }
-
- private:
-  std::uint64_t value_ = 0;
-};
-
 // The elements of a collection that has rows of its own.
 base::Status add_elements(ShardState& state, base::ByteView stored_key, base::ByteView value,
-                          Chain& chain) {
+                          StateHasher& hasher) {
   OSTRAKA_ASSIGN(const Root root, decode_root(value));
   std::string rows;
   append_rows_of(rows, stored_key, root);
-  const auto it =
-      state.engine.iterate({.family = kElementFamily, .lower = rows, .upper = rows + '\xff'});
-  std::string piece;
-  for (it->seek_first(); it->valid(); it->next()) {
-    base::Writer writer(piece);
-    writer.bytes(it->key().substr(rows.size()));
-    writer.bytes(it->value());
-    chain.add(piece);
-  }
-  return it->status();
+  return hash_rows(state.engine, {.family = kElementFamily, .lower = rows, .upper = rows + '\xff'},
+                   rows.size(), hasher);
 }
 
-base::Status add_keys(ShardState& state, const port::FamilyRange& range, Chain& chain) {
+base::Status add_keys(ShardState& state, const port::FamilyRange& range, StateHasher& hasher) {
   const auto it = state.engine.iterate(range);
   std::string piece;
   for (it->seek_first(); it->valid(); it->next()) {
@@ -64,30 +42,63 @@ base::Status add_keys(ShardState& state, const port::FamilyRange& range, Chain& 
     if (record.header.type != 0) {
       writer.u8(record.header.type);
     }
-    chain.add(piece);
+    hasher.add(piece);
     if (record.header.type != 0 && is_spread(record.value)) {
-      OSTRAKA_TRY(add_elements(state, it->key(), record.value, chain));
+      OSTRAKA_TRY(add_elements(state, it->key(), record.value, hasher));
     }
   }
   return it->status();
 }
 
-// With their marks.
-base::Status add_gates(ShardState& state, Chain& chain) {
-  const auto it = state.engine.iterate({.family = port::Family::meta,
-                                        .lower = meta_key(state.shard, MetaKind::gate),
-                                        .upper = meta_key(state.shard, MetaKind::mark) + '\xff'});
-  std::string piece;
+}  // namespace
+
+std::string& StateHasher::header() {
+  OSTRAKA_ASSERT(!is_header_closed_, "the header is hashed before all other records");
+  return header_;
+}
+
+void StateHasher::close_header() {
+  if (!std::exchange(is_header_closed_, true)) {
+    value_ = base::hash64(header_, value_);
+  }
+}
+
+void StateHasher::add(std::string& record) {
+  close_header();
+  value_ = base::hash64(record, value_);
+  record.clear();
+}
+
+void StateHasher::add_row(base::ByteView key, base::ByteView value) {
+  base::Writer writer(row_);
+  writer.bytes(key);
+  writer.bytes(value);
+  add(row_);
+}
+
+std::uint64_t StateHasher::finish() {
+  close_header();
+  return value_;
+}
+
+base::Status hash_rows(port::Engine& engine, const port::FamilyRange& range,
+                       std::size_t prefix_bytes, StateHasher& hasher) {
+  const auto it = engine.iterate(range);
   for (it->seek_first(); it->valid(); it->next()) {
-    base::Writer writer(piece);
-    writer.bytes(it->key().substr(kShardBytes));
-    writer.bytes(it->value());
-    chain.add(piece);
+    hasher.add_row(it->key().substr(prefix_bytes), it->value());
   }
   return it->status();
 }
 
-base::Status add_sessions(Sessions& sessions, Chain& chain) {
+base::Status hash_keys(ShardState& state, StateHasher& hasher) {
+  for (const auto& [lower, upper] : state.meta.extent.stored()) {
+    OSTRAKA_TRY(
+        add_keys(state, {.family = port::Family::data, .lower = lower, .upper = upper}, hasher));
+  }
+  return {};
+}
+
+base::Status hash_sessions(Sessions& sessions, StateHasher& hasher) {
   std::string piece;
   for (const auto& [id, head] : sessions.all()) {
     base::Writer writer(piece);
@@ -95,56 +106,21 @@ base::Status add_sessions(Sessions& sessions, Chain& chain) {
     writer.u64(head.last);
     writer.u64(head.floor);
     writer.i64(head.active_ms);
-    chain.add(piece);
+    hasher.add(piece);
     OSTRAKA_TRY(sessions.visit_replies(id, head, [&](base::ByteView reply) {
       writer.bytes(reply);
-      chain.add(piece);
+      hasher.add(piece);
     }));
   }
   return {};
 }
 
-}  // namespace
-
 base::Result<std::uint64_t> hash_state(ShardState& state, Sessions& sessions) {
-  Chain chain;
-  std::string piece;
-  base::Writer writer(piece);
-  // Not its term: a chosen value may be proposed again under a later ballot.
-  writer.u64(state.applied.index.value());
-  writer.i64(state.applied.log_time.as_milliseconds());
-  writer.u64(state.applied.configuration_index.value());
-  if (state.applied.configuration != nullptr) {
-    codec::encode_configuration(*state.applied.configuration, piece);
+  StateHasher hasher;
+  for (const ShardPart* part : shard_parts(PartOrder::hash)) {
+    OSTRAKA_TRY(part->hash(state, sessions, hasher));
   }
-  if (state.applied.cluster_version > model::kClusterVersionFirst) {
-    writer.varint(state.applied.cluster_version.value());
-  }
-  if (state.extent.bounds().has_value()) {
-    codec::encode_bounds(*state.extent.bounds(), piece);
-  }
-  if (state.merge != MergeRecord()) {
-    writer.varint(state.merge.version_offset);
-    writer.varint(state.merge.freeze.has_value() ? state.merge.freeze->at.value() : 0);
-  }
-  writer.raw(state.past.encode());
-  chain.add(piece);
-  state.claims.visit_rows([&](base::ByteView key, base::ByteView value) {
-    writer.bytes(key);
-    writer.bytes(value);
-    chain.add(piece);
-  });
-  OSTRAKA_TRY(add_gates(state, chain));
-  if (state.extent.frozen()) {  // some replicas have its keys yet, of others a neighbour has them
-    OSTRAKA_TRY(add_sessions(sessions, chain));
-    return chain.value();
-  }
-  for (const auto& [lower, upper] : state.extent.stored()) {
-    OSTRAKA_TRY(
-        add_keys(state, {.family = port::Family::data, .lower = lower, .upper = upper}, chain));
-  }
-  OSTRAKA_TRY(add_sessions(sessions, chain));
-  return chain.value();
+  return hasher.finish();
 }
 
 }  // namespace ostraka::kv

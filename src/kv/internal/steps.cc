@@ -118,10 +118,10 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
     return execute_plain(command, version, out);
   }
   if (!operations_.holds_all(command)) {
-    out.failure(state_.extent.refusal_of(command));
+    out.failure(state_.meta.extent.refusal_of(command));
     return {};
   }
-  if (!is_well_formed(command, state_.extent.bounds().has_value())) {
+  if (!is_well_formed(command, state_.meta.extent.bounds().has_value())) {
     out.failure(Failure::bad_arguments);
     return {};
   }
@@ -248,7 +248,7 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   tell_moment(out);
   out.raw(tried.results);
   const auto more_lease_ms = std::clamp<std::int64_t>(command.front().number, 0, kMoreLeaseMaxMs);
-  const model::KeyspaceId keyspace = state_.extent.bounds()->keyspace;
+  const model::KeyspaceId keyspace = state_.meta.extent.bounds()->keyspace;
   const base::Buffer shared_name = base::Buffer::copy(encoded);
   for (Tried::Key& staged : tried.keys) {
     const base::ByteView key = staged.key;
@@ -307,7 +307,7 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
   Tried tried;
   tried.keys = keys_of(operations);
   Writer out(tried.results);
-  const base::WallTime present = state_.applied.log_time;
+  const base::WallTime present = state_.meta.applied.log_time;
   base::WallTime time = present;
   std::optional<Overlay> overlay;
   if (!std::ranges::all_of(operations, needs_no_trial)) {
@@ -326,9 +326,9 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
     std::size_t more_bytes = 0;  // modulo: a value may shrink
     if (overlay.has_value()) {
       const Overlay::Turn turn(*overlay, time);
-      const std::size_t before = state_.pending.entry_bytes();
+      const std::size_t before = state_.buffer.pending.entry_bytes();
       OSTRAKA_TRY(operations_.perform_all({&operation, 1}, kTriedVersion, one));
-      more_bytes = state_.pending.entry_bytes() - before;
+      more_bytes = state_.buffer.pending.entry_bytes() - before;
     } else if (operation.code == OpCode::remove_expired) {
       one.integer(0);  // nobody asks: it only clears the way for the others
     } else {
@@ -363,15 +363,15 @@ base::Result<Steps::Tried> Steps::try_out(Command operations) {
 }
 
 base::Status Steps::perform_timed(Command operations, model::LogIndex version, Writer& out) {
-  const base::WallTime present = state_.applied.log_time;
+  const base::WallTime present = state_.meta.applied.log_time;
   // They have as much room as when they were tried. What all claims may make is bounded.
-  const std::size_t made_before = state_.pending.entry_bytes();
-  state_.pending.begin_entry();
+  const std::size_t made_before = state_.buffer.pending.entry_bytes();
+  state_.buffer.pending.begin_entry();
   base::Status status;
   while (!operations.empty() && status.has_value()) {
     const Operation& first = operations.front();
     if (first.code == OpCode::at_time) {
-      state_.applied.log_time =
+      state_.meta.applied.log_time =
           first.deadline_ms == 0 ? present : base::WallTime::from_milliseconds(first.deadline_ms);
       out.ok();
       operations = operations.subspan(1);
@@ -382,8 +382,8 @@ base::Status Steps::perform_timed(Command operations, model::LogIndex version, W
     status = operations_.perform_all(operations.first(count), version, out);
     operations = operations.subspan(count);
   }
-  state_.applied.log_time = present;
-  state_.pending.add_entry_bytes(made_before);
+  state_.meta.applied.log_time = present;
+  state_.buffer.pending.add_entry_bytes(made_before);
   return status;
 }
 
@@ -440,7 +440,7 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
   if (!admitted) {
     return {};
   }
-  if (state_.pending.entry_bytes() > kEntryBytesMax / 2) {
+  if (state_.buffer.pending.entry_bytes() > kEntryBytesMax / 2) {
     out.failure(Failure::too_many_claims);  // for this entry
     return {};
   }
@@ -552,12 +552,12 @@ std::optional<KeyClaim> Steps::drop_claim(base::ByteView key, base::ByteView id)
 }
 
 void Steps::note_changed(base::ByteView key) {
-  if (!state_.awaited.has_any() || !state_.extent.bounds().has_value()) {
+  if (!state_.awaited.has_any() || !state_.meta.extent.bounds().has_value()) {
     return;  // without bounds only a damaged state has claims
   }
   std::string stored;
-  versioned::append_prefix(stored, state_.prefix(state_.extent.bounds()->keyspace));
-  state_.extent.append_position(stored, key);
+  versioned::append_prefix(stored, state_.prefix(state_.meta.extent.bounds()->keyspace));
+  state_.meta.extent.append_position(stored, key);
   state_.awaited.note(stored);
 }
 

@@ -121,7 +121,9 @@ class Steps {
   std::optional<KeyClaim> drop_claim(base::ByteView key, base::ByteView id);
   // Tells those who wait for it.
   void note_changed(base::ByteView key);
-  [[nodiscard]] std::int64_t now_ms() const { return state_.applied.log_time.as_milliseconds(); }
+  [[nodiscard]] std::int64_t now_ms() const {
+    return state_.meta.applied.log_time.as_milliseconds();
+  }
 
   ShardState& state_;
   Operations& operations_;

@@ -14,7 +14,7 @@ using codec::OpCode;
 
 codec::Refusal Steps::refusal_for(std::optional<base::ByteView> key) const {
   return {.refusals = state_.claims.refusals.count(),
-          .version = state_.applied.index.next().value() + state_.merge.version_offset,
+          .version = state_.meta.applied.index.next().value() + state_.meta.merge.version_offset,
           .is_of_follower = !key.has_value(),
           .key = std::string(key.value_or(base::ByteView()))};
 }
@@ -117,7 +117,7 @@ base::Status Steps::execute_plain(Command command, model::LogIndex version, Writ
     return {};
   }
   if (!operations_.holds_all(command)) {
-    out.failure(state_.extent.refusal_of(command));
+    out.failure(state_.meta.extent.refusal_of(command));
     return {};
   }
   if (!command.empty() && command.front().code == OpCode::follows) {

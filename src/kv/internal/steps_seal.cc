@@ -36,13 +36,13 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
                                            .moment = state_.past.now()});
   const Operation flush{.code = codec::OpCode::flush_keyspace, .keyspace = step.keyspace};
   own.writes = (step.flags & codec::kSealKeeps) != 0 ? "" : codec::command_of({&flush, 1});
-  state_.claims.set_seal(*state_.batch, std::move(own));
+  state_.claims.set_seal(*state_.buffer.batch, std::move(own));
   const bool is_drained = std::ranges::none_of(
       state_.claims.queues().all(), [](const auto& row) { return row->value.front().is_staged(); });
   for (std::size_t i = 0; i < command.size(); ++i) {
     out.array(4);
-    out.bytes(state_.extent.bounds()->lower);
-    out.bytes(state_.extent.bounds()->upper);
+    out.bytes(state_.meta.extent.bounds()->lower);
+    out.bytes(state_.meta.extent.bounds()->upper);
     out.integer(is_drained ? 1 : 0);
     tell_moment(out);
   }
@@ -52,7 +52,7 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
 base::Status Steps::end_seal(const Operation& step, base::ByteView id, model::LogIndex version) {
   OSTRAKA_ASSERT(state_.claims.seal().has_value(), "only a sealed shard is unsealed");
   const bool empties = !state_.claims.seal()->writes.empty();
-  state_.claims.set_seal(*state_.batch, std::nullopt);
+  state_.claims.set_seal(*state_.buffer.batch, std::nullopt);
   state_.awaited.note_all();
   if ((step.flags & codec::kReleaseCommitted) == 0) {
     state_.past.reach(Past::bounded(step.number) + 1);

@@ -101,7 +101,7 @@ base::Result<bool> Operations::move_value(const Operation& operation, Slot& from
     value.swap(from.value);
     return true;
   }
-  const auto& bounds = state_.extent.bounds();
+  const auto& bounds = state_.meta.extent.bounds();
   if (bounds.has_value() &&
       !codec::stay_together(bounds->partition, operation.key, operation.key2)) {
     OSTRAKA_ASSIGN(const bool copied, copy_value(from, to, value));
@@ -115,9 +115,9 @@ base::Result<bool> Operations::move_value(const Operation& operation, Slot& from
   append_rows_of(owner, from.key, root);
   owner.push_back(static_cast<char>(Part::owner));
   if (root.home == position_of(to)) {
-    state_.elements.remove(owner);
+    state_.buffer.elements.remove(owner);
   } else {
-    state_.elements.put(owner, position_of(to));
+    state_.buffer.elements.put(owner, position_of(to));
   }
   encode_root(root, value);
   return true;
@@ -144,18 +144,19 @@ base::Result<bool> Operations::copy_value(const Slot& from, const Slot& to, std:
   state_.orphans.note_rows();
   std::string rows;
   append_rows_of(rows, to.key, root);
-  state_.elements.fence(rows);
+  state_.buffer.elements.fence(rows);
   std::vector<std::pair<std::string, std::string>> piece;
   do {  // piece by piece, since writing ends a walk
     constexpr std::size_t kPieceRows = 1024;
     piece.clear();
-    const auto walk = state_.elements.walk({.lower = first, .upper = last}, Elements::Kept::no);
+    const auto walk =
+        state_.buffer.elements.walk({.lower = first, .upper = last}, Elements::Kept::no);
     for (; walk->valid() && piece.size() < kPieceRows; walk->step()) {
       piece.emplace_back(walk->key(), walk->value());
     }
     OSTRAKA_TRY(walk->status());
     for (const auto& [row, element] : piece) {
-      state_.elements.put(rows + row.substr(skipped), element);
+      state_.buffer.elements.put(rows + row.substr(skipped), element);
     }
     if (!piece.empty()) {
       first = piece.back().first + '\0';

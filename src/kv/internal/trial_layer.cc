@@ -14,11 +14,11 @@ TrialLayer::TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions
       sessions_(sessions),
       loads_now_(loads),
       loads_(loads),
-      applied_(state.applied.index),
-      index_(state.applied.index),
+      applied_(state.meta.applied.index),
+      index_(state.meta.applied.index),
       overlay_(state),
       refusals_(state.claims.refusals),
-      log_time_(std::max(state.applied.log_time, log_time)) {}
+      log_time_(std::max(state.meta.applied.log_time, log_time)) {}
 
 std::optional<model::Serial> TrialLayer::begin_entry(model::SessionId session, model::Serial first,
                                                      std::uint32_t count) {
@@ -44,8 +44,8 @@ std::optional<model::Serial> TrialLayer::begin_entry(model::SessionId session, m
 }
 
 base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
-  OSTRAKA_TRY(state_.check_epoch());
-  if (loads_now_ != loads_ || state_.applied.index != applied_) {
+  OSTRAKA_TRY(state_.buffer.check_epoch());
+  if (loads_now_ != loads_ || state_.meta.applied.index != applied_) {
     return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
   }
   OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
@@ -59,7 +59,7 @@ base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
   }
   const Overlay::Turn turn(overlay_, log_time_);
   std::swap(state_.claims.refusals, refusals_);
-  base::Status status = steps_.execute(decoded_, index_ + state_.merge.version_offset, out);
+  base::Status status = steps_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
   std::swap(state_.claims.refusals, refusals_);
   return status;
 }
@@ -67,7 +67,7 @@ base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
 // A shard that is a piece of a keyspace forgets at once what waits for the engine. No command needs
 // that here: the keyspace is emptied by all of its shards.
 bool TrialLayer::empties_piece() const {
-  return state_.extent.bounds().has_value() &&
+  return state_.meta.extent.bounds().has_value() &&
          std::ranges::find(decoded_, codec::OpCode::flush_keyspace, &codec::Operation::code) !=
              decoded_.end();
 }

@@ -15,7 +15,7 @@ using codec::OpCode;
 codec::Operation Operations::from_now(const codec::Operation& operation, OpCode code) const {
   codec::Operation absolute = operation;
   absolute.code = code;
-  if (__builtin_add_overflow(operation.deadline_ms, state_.applied.log_time.as_milliseconds(),
+  if (__builtin_add_overflow(operation.deadline_ms, state_.meta.applied.log_time.as_milliseconds(),
                              &absolute.deadline_ms)) {
     absolute.deadline_ms = operation.deadline_ms < 0 ? std::numeric_limits<std::int64_t>::min()
                                                      : std::numeric_limits<std::int64_t>::max();
@@ -242,12 +242,12 @@ base::Status Operations::get_expire(const Operation& operation, Writer& out) {
 }
 
 void Operations::flush_keyspace(const Operation& operation, Writer& out) {
-  if (state_.extent.bounds().has_value()) {
+  if (state_.meta.extent.bounds().has_value()) {
     state_.remove_all_keys();
     state_.gates.note_emptied(operation.keyspace);
   } else {
     state_.keep_keyspaces();
-    state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.batch);
+    state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.buffer.batch);
   }
   state_.note_removals();
   state_.awaited.note_all();  // consumers of its streams wait in vain
@@ -259,7 +259,7 @@ void Operations::swap_keyspaces(const Operation& operation, Writer& out) {
   if (operation.keyspace != operation.keyspace2) {
     state_.keep_keyspaces();
     state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index_.value(),
-                          *state_.batch);
+                          *state_.buffer.batch);
     state_.note_removals();
     state_.awaited.note_all();
     state_.changes.note_all();

@@ -1,0 +1,211 @@
+#include "kv/state/write_buffer.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "kv/internal/lifetime.h"
+#include "kv/internal/stored.h"
+#include "versioned/record.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Of the default it holds the ranks of ten million members.
+constexpr std::size_t kCachePartOfRows = 5;
+// However many shards there are: a write of less would cost more than its keys.
+constexpr std::size_t kWaitingBytesMin = std::size_t{8} << 10;
+
+}  // namespace
+
+WriteBuffer::WriteBuffer(model::ShardId shard, port::Engine& engine,
+                         const StateMachineOptions& options)
+    : batch(engine.new_batch()),
+      elements(engine, former, options.cache_bytes / kCachePartOfRows, options.cache_budget),
+      replies(shard),
+      cache(options.cache_bytes, options.cache_budget),
+      shard_(shard),
+      engine_(engine),
+      options_(options),
+      leaving_batch_(engine.new_batch()) {}
+
+void WriteBuffer::reset() {
+  writing_.reset();
+  leaving.clear();
+  pending.clear();
+  elements.clear();
+  replies.clear();
+  cache.clear();
+  epoch_ = engine_.epoch();
+  batch = engine_.new_batch();  // the old ones may be of an earlier epoch of the engine
+  leaving_batch_ = engine_.new_batch();
+  set_void(false, false);
+}
+
+base::Status WriteBuffer::check_epoch() const {
+  if (engine_.epoch() != epoch_) [[unlikely]] {
+    return base::fail(base::ErrorCode::io_error, "the engine was opened anew");
+  }
+  return {};
+}
+
+bool WriteBuffer::is_write_due() {
+  const std::size_t bytes = waiting_bytes();
+  waiting_share_.hold(bytes);
+  return bytes > options_.write_behind_bytes ||
+         (bytes > kWaitingBytesMin && bytes > waiting_share_.allowance());
+}
+
+void WriteBuffer::set_void(bool batch_is, bool leaving_is) {
+  batch_voids_ = batch_is;
+  leaving_voids_ = leaving_is;
+  elements.set_engine_is_void(engine_is_void());
+}
+
+void WriteBuffer::note_all_keys_removed() {
+  pending.clear();
+  leaving.clear();
+  elements.clear();
+  cache.clear();
+  set_void(!planted(base::PlantedBug::kv_flush_seen_late), leaving_voids_);
+}
+
+base::Status WriteBuffer::write(model::LogIndex applied) {
+  OSTRAKA_TRY(engine_.write(*batch));
+  batch->clear();
+  pending.clear();
+  elements.clear_pending();
+  waiting_share_.hold(0);
+  set_void(false, leaving_voids_);
+  stored_index = applied;
+  return {};
+}
+
+void WriteBuffer::begin_write(model::LogIndex applied) {
+  OSTRAKA_ASSERT(leaving_batch_->empty(), "one write at a time");
+  std::swap(pending, leaving);
+  elements.leave();
+  waiting_share_.hold(0);
+  std::swap(batch, leaving_batch_);
+  set_void(false, batch_voids_);
+  leaving_index_ = applied;
+  writing_ = engine_.begin_write(*leaving_batch_);
+}
+
+base::Status WriteBuffer::settle() {
+  if (leaving_batch_->empty()) {
+    return {};
+  }
+  OSTRAKA_TRY(check_epoch());
+  // What the engine refused before is tried again.
+  const base::Status written =
+      writing_ != nullptr ? writing_->finish() : engine_.write(*leaving_batch_);
+  writing_.reset();
+  OSTRAKA_TRY(written);
+  leaving_batch_->clear();
+  leaving.clear();
+  elements.has_left();
+  set_void(batch_voids_, false);
+  stored_index = leaving_index_;
+  return {};
+}
+
+void WriteBuffer::release_memory() {
+  pending = {};
+  leaving = {};
+  replies.clear();
+  clear_caches();
+  batch = engine_.new_batch();
+  leaving_batch_ = engine_.new_batch();
+  order_ = {};
+  index_changes_ = {};
+}
+
+// In key order each insert into the engine's memory begins near the one before.
+void WriteBuffer::emit() {
+  order_.clear();
+  for (std::size_t i = 0; i < pending.size(); ++i) {
+    if (pending[i].dirty && !pending[i].emitted) {
+      order_.push_back(&pending[i]);
+    }
+  }
+  std::ranges::sort(order_, {}, [](const Slot* slot) { return base::ByteView(slot->key); });
+  cache.begin_writes(order_.size());
+  constexpr std::size_t kAhead = 8;
+  for (std::size_t i = 0; i < order_.size(); ++i) {
+    if (i + kAhead < order_.size()) {
+      cache.expect(order_[i + kAhead]->hash);
+    }
+    emit(*order_[i]);
+  }
+  emit_index_changes();
+  elements.emit(*batch);
+  replies.emit(*batch);
+}
+
+// A blind write does not know the old deadline: its index entry stays behind, stale.
+void WriteBuffer::emit(Slot& slot) {
+  const std::int64_t due = slot.present ? lifetime_of(slot).due_ms : 0;
+  if (slot.present) {
+    record_.clear();
+    versioned::append_record(record_,
+                             {.type = slot.type,
+                              .tombstone = false,
+                              .version = {.high = slot.version, .low = 0},
+                              .deadline_ms = slot.deadline_ms},
+                             slot.value);
+    batch->put(port::Family::data, slot.key, record_);
+    if (!planted(base::PlantedBug::kv_cache_keeps_old)) {
+      cache.written(slot.key, slot.hash,
+                    {.value = slot.value,
+                     .deadline_ms = slot.deadline_ms,
+                     .version = slot.version,
+                     .type = slot.type});
+    }
+  } else {
+    cache.remove(slot.hash);
+    if (!slot.stored_known || slot.stored_present) {
+      batch->remove(port::Family::data, slot.key);
+    }
+  }
+  const std::int64_t stored = slot.stored_known ? slot.stored_due_ms : 0;
+  slot.emitted = true;
+  slot.stored_known = true;
+  slot.stored_present = slot.present;
+  slot.stored_due_ms = due;
+  if (stored == due) {
+    return;
+  }
+  if (stored != 0) {
+    index_changes_.push_back({.due_ms = stored, .slot = &slot, .is_removal = true});
+  }
+  if (due != 0) {
+    index_changes_.push_back({.due_ms = due, .slot = &slot, .is_removal = false});
+    first_indexed_ = std::min(first_indexed_, due);
+  }
+}
+
+// In the order of the index, too: in that of the keys each would be a search of its own, and a
+// fifth of what a command costs that renews a deadline.
+void WriteBuffer::emit_index_changes() {
+  std::ranges::stable_sort(index_changes_, {}, &IndexChange::due_ms);
+  for (const IndexChange& change : index_changes_) {
+    expiry_key(index_key_, shard_, change.due_ms, change.slot->key);
+    if (change.is_removal) {
+      batch->remove(port::Family::expiry, index_key_);
+    } else {
+      batch->put(port::Family::expiry, index_key_, {});
+    }
+  }
+  index_changes_.clear();
+}
+
+// What is on its way to the engine is told again: the caller cannot find it there yet.
+std::int64_t WriteBuffer::take_first_indexed() {
+  const bool has_arrived = batch->empty() && leaving_batch_->empty();
+  return has_arrived ? std::exchange(first_indexed_, std::numeric_limits<std::int64_t>::max())
+                     : first_indexed_;
+}
+
+}  // namespace ostraka::kv

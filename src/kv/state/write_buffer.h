@@ -1,0 +1,115 @@
+// The write-behind buffer of a shard: applied writes that the engine does not have yet, and the
+// caches that must stay consistent with them.
+//
+// A read looks at `pending`, then `leaving`, then the cache, then the engine. Writes reach the
+// engine in one atomic batch that ends between two log entries. Threads: the shard's reactor.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "kv/internal/elements.h"
+#include "kv/internal/former_rows.h"
+#include "kv/internal/pending.h"
+#include "kv/internal/record_cache.h"
+#include "kv/internal/unwritten_replies.h"
+#include "kv/state_machine.h"
+#include "model/ids.h"
+#include "port/engine.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+class WriteBuffer {
+ public:
+  // `engine` and `options` outlive the buffer.
+  WriteBuffer(model::ShardId shard, port::Engine& engine, const StateMachineOptions& options);
+
+  // Drops all buffered writes and caches, and adopts the engine's current epoch.
+  void reset();
+  // io_error when the engine was opened anew since reset(): it may hold less than was applied.
+  [[nodiscard]] base::Status check_epoch() const;
+  // check_epoch() fails until the next reset(). No engine has epoch 0.
+  void invalidate() { epoch_ = 0; }
+
+  // Encodes pending keys, their expiry index entries, elements and replies into `batch`.
+  void emit();
+  // Writes `batch`, which holds the state at `applied`. After an error everything stays buffered.
+  // Requires emit(), and that nothing is leaving.
+  [[nodiscard]] base::Status write(model::LogIndex applied);
+  // As write(), but asynchronous: the writes are `leaving` until settle().
+  void begin_write(model::LogIndex applied);
+  // True while the engine is at it.
+  [[nodiscard]] bool is_writing() const { return writing_ != nullptr && !writing_->done(); }
+  // The end of what is leaving; does nothing when nothing is. After an error it goes on waiting.
+  [[nodiscard]] base::Status settle();
+  // The newest slot of the key that is older than `pending`; null: none waits.
+  [[nodiscard]] const Slot* find_older(base::ByteView stored_key, std::uint64_t hash) const {
+    const Slot* const slot = leaving.find(stored_key, hash);
+    return slot != nullptr ? slot : below_trial.find(stored_key, hash);
+  }
+  // Frees the buffers and caches. Requires that everything is written.
+  void release_memory();
+  void clear_caches() {
+    cache.clear();
+    elements.cache().clear();
+  }
+  // Not handed over yet.
+  [[nodiscard]] std::size_t waiting_bytes() const {
+    return pending.bytes() + elements.bytes() + replies.bytes() + batch->bytes();
+  }
+  // Whether that is more than the shard may let wait, by its own bound or by that of the node.
+  [[nodiscard]] bool is_write_due();
+
+  // `batch` has a range deletion of all keys: drops the buffered writes that the deletion covers.
+  void note_all_keys_removed();
+  // No entry that went into the expiry index since the last call has an earlier deadline.
+  [[nodiscard]] std::int64_t take_first_indexed();
+  // The keys in the engine are removed by a batch that it has not taken.
+  [[nodiscard]] bool engine_is_void() const { return batch_voids_ || leaving_voids_; }
+
+  model::LogIndex stored_index;  // the applied index that the engine holds
+  Pending pending;
+  Pending leaving;      // older than `pending`: what the engine is taking, or refused
+  Pending below_trial;  // what is leaving while a trial has its turn (overlay.h); else empty
+  std::unique_ptr<port::WriteBatch> batch;
+  FormerRows former{batch};
+  Elements elements;
+  UnwrittenReplies replies;
+  // What it says of a key holds when neither `pending` nor `leaving` has the key.
+  RecordCache cache;
+
+ private:
+  struct IndexChange {
+    std::int64_t due_ms = 0;
+    const Slot* slot = nullptr;
+    bool is_removal = false;
+  };
+
+  void set_void(bool batch_is, bool leaving_is);
+  void emit(Slot& slot);
+  void emit_index_changes();
+
+  const model::ShardId shard_;
+  port::Engine& engine_;
+  const StateMachineOptions& options_;
+  std::uint64_t epoch_ = 0;  // of the engine, at reset()
+  base::BudgetShare waiting_share_{options_.write_behind_budget};
+  std::vector<Slot*> order_;
+  std::vector<IndexChange> index_changes_;
+  std::int64_t first_indexed_ = std::numeric_limits<std::int64_t>::max();
+  std::string record_;
+  std::string index_key_;
+  std::unique_ptr<port::WriteBatch> leaving_batch_;
+  model::LogIndex leaving_index_;               // the applied index in it
+  bool batch_voids_ = false;                    // `batch` removes all keys that are older than it
+  bool leaving_voids_ = false;                  // leaving_batch_ does
+  std::unique_ptr<port::EngineWrite> writing_;  // of leaving_batch_; goes before it
+};
+
+}  // namespace ostraka::kv
