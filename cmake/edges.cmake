@@ -82,8 +82,9 @@ ostraka_edges(router 4a base model port codec protocol/core replica store peer k
 ostraka_edges(txn 4a base model port codec kv router)
 ostraka_edges(leaderless 4a base model port codec protocol/core protocol/ring protocol/swim peer
               router)
+ostraka_edges(gateway/auth 4a base)
 ostraka_edges(gateway/memory 4a base port)
-ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/memory)
+ostraka_edges(gateway/resp 4b base model port codec rdb router kv gateway/auth gateway/memory)
 ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
@@ -101,7 +102,7 @@ ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               versioned kv replica store router gateway/resp gateway/http node lab/core
               protocol/appointed leaderless cluster)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
-              engine_rocksdb script gateway/resp cluster node)
+              engine_rocksdb script gateway/auth gateway/resp cluster node)
 ostraka_edges(bench 5b base model port codec net tls)
 ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)

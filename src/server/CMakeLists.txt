@@ -28,7 +28,8 @@ ostraka_module(
     internal/service_manager.h
     internal/stderr_log.h
     internal/stop_limit.h
-  DEPS base model port net tls file engine_rocksdb gateway/resp cluster node script protocol/engines
+  DEPS base model port net tls file engine_rocksdb gateway/auth gateway/resp cluster node script
+       protocol/engines
   EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
   TESTS exposure_test.cc flags_test.cc lanes_test.cc memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

@@ -7,7 +7,7 @@ ostraka_module(
     key_events.cc
     key_news.cc
     tracking.cc
-    users.cc
+    acl/command_catalog.cc
     internal/argument_docs.cc
     internal/blocked.cc
     internal/blocked_streams.cc
@@ -17,7 +17,6 @@ ostraka_module(
     internal/cursor_cache.cc
     internal/database_moves.cc
     internal/databases.cc
-    internal/denials.cc
     internal/dispatch.cc
     internal/dump_stream.cc
     internal/encode_bits.cc
@@ -137,7 +136,7 @@ ostraka_module(
     statistics.h
     restore_note.h
     stored_code.h
-    users.h
+    acl/command_catalog.h
   INTERNAL_HEADERS
     internal/argument_docs.h
     internal/blocked.h
@@ -149,7 +148,6 @@ ostraka_module(
     internal/cursor_cache.h
     internal/database_moves.h
     internal/databases.h
-    internal/denials.h
     internal/dump_stream.h
     internal/encoders.h
     internal/errors.h
@@ -198,7 +196,7 @@ ostraka_module(
     internal/transaction_plan.h
     internal/version_gates.h
     internal/walk.h
-  DEPS base model port codec rdb router kv gateway/memory
+  DEPS base model port codec rdb router kv gateway/auth gateway/memory
   EXTERNAL fmt::fmt
   TESTS
     backup_test.cc

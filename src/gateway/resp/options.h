@@ -3,7 +3,8 @@
 
 #include "base/time.h"
 #include "codec/resp_parser.h"
-#include "gateway/resp/users.h"
+#include "gateway/auth/users.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "port/interpreter.h"
 
 #include <cstddef>
@@ -90,7 +91,7 @@ struct Options {
   std::size_t tracked_keys_max = 1'000'000;
   std::string password;  // of the default user; empty: none is asked for
   // Shared by all servers of a node: whoever loads it again changes them all.
-  std::shared_ptr<Users> users = std::make_shared<Users>();
+  std::shared_ptr<auth::Users> users = std::make_shared<auth::Users>(command_catalog());
   // So many bytes that nobody can guess, for ACL GENPASS. None: it makes no passwords.
   std::function<std::string(std::size_t)> draw_secret = {};
   // When the executor last stopped waiting: what lies before is no command's own time. None: all

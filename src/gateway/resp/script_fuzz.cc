@@ -3,12 +3,13 @@
 // What is read can be written again.
 #include "base/assert.h"
 #include "base/one_of_test.h"
+#include "gateway/auth/users.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/internal/function_dump.h"
 #include "gateway/resp/internal/function_store.h"
 #include "gateway/resp/internal/script_answer.h"
 #include "gateway/resp/internal/script_header.h"
 #include "gateway/resp/internal/script_request.h"
-#include "gateway/resp/users.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -53,19 +54,19 @@ void dump(base::ByteView input) {
   OSTRAKA_ASSERT(read_function_dump(dump_functions({input})) == codes, "a dump has all of it");
 }
 
-std::string lines_of(const Users& users) {
+std::string lines_of(const gateway::auth::Users& users) {
   std::string lines;
   for (const auto& [name, user] : users.all()) {
-    lines.append(describe_user(*user)).append("\n");
+    lines.append(gateway::auth::describe_user(*user)).append("\n");
   }
   return lines;
 }
 
 void users(base::ByteView input) {
-  Users read;
+  gateway::auth::Users read(command_catalog());
   if (read.load(input).has_value()) {
     const std::string lines = lines_of(read);
-    Users again;
+    gateway::auth::Users again(command_catalog());
     OSTRAKA_ASSERT(again.load(lines).has_value() && lines_of(again) == lines,
                    "what is shown of users gives the same ones");
   }

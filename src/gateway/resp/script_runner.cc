@@ -1,11 +1,12 @@
 #include "gateway/resp/script_runner.h"
 
 #include "base/assert.h"
+#include "gateway/auth/users.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/publishing.h"
 #include "gateway/resp/internal/script_answer.h"
 #include "gateway/resp/internal/script_client.h"
-#include "gateway/resp/users.h"
 
 #include <algorithm>
 #include <array>
@@ -99,7 +100,7 @@ class ScriptRunner::Shared {
   TimeOfState time;
 
   // Null: it may do everything.
-  std::shared_ptr<const User> user_with(base::ByteView rights) {
+  std::shared_ptr<const auth::User> user_with(base::ByteView rights) {
     if (rights.empty()) {
       return nullptr;
     }
@@ -108,10 +109,10 @@ class ScriptRunner::Shared {
       if (known_rights_.size() == kKnownRightsMax) {
         known_rights_.clear();
       }
-      auto user = std::make_shared<User>();
+      auto user = std::make_shared<auth::User>();
       // A right that this release does not know is none.
-      for (const base::ByteView rule : words_of_rights(rights)) {
-        static_cast<void>(apply_rule(*user, rule));
+      for (const base::ByteView rule : auth::words_of_rights(rights)) {
+        static_cast<void>(auth::apply_rule(command_catalog(), *user, rule));
       }
       found = known_rights_.emplace(rights, std::move(user)).first;
     }
@@ -122,7 +123,7 @@ class ScriptRunner::Shared {
   ClientMemory memory_;
   Channels no_channels_;
   Tracking no_tracking_;
-  std::map<std::string, std::shared_ptr<const User>, std::less<>> known_rights_;
+  std::map<std::string, std::shared_ptr<const auth::User>, std::less<>> known_rights_;
 
  public:
   ServerContext server;

@@ -1,6 +1,7 @@
 // Users with rights of their own: their file, what they may do, and the commands about them.
-#include "gateway/resp/users.h"
+#include "gateway/auth/users.h"
 
+#include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/test_world.h"
 
 #include <gtest/gtest.h>
@@ -15,15 +16,15 @@ using testing::Client;
 using testing::World;
 
 std::string error_of(const std::string& file) {
-  Users users;
+  auth::Users users(command_catalog());
   const base::Status read = users.load(file);
   return read.has_value() ? "" : read.error().context;
 }
 
 std::string line_of(const std::string& file, std::string_view name) {
-  Users users;
+  auth::Users users(command_catalog());
   const base::Status read = users.load(file);
-  return read.has_value() ? describe_user(*users.find(name)) : read.error().context;
+  return read.has_value() ? auth::describe_user(*users.find(name)) : read.error().context;
 }
 
 TEST(UsersFile, IsReadAsRedisWritesIt) {
@@ -60,7 +61,7 @@ TEST(UsersFile, AWrongLineIsNamedAndChangesNothing) {
   EXPECT_NE(error_of("user\u00a0a on").find("no-break space"), std::string::npos);
   // A password is not repeated: the text goes to the log.
   EXPECT_EQ(error_of("user a <secret").find("secret"), std::string::npos);
-  Users users;
+  auth::Users users(command_catalog());
   ASSERT_TRUE(users.load("user a on nopass").has_value());
   ASSERT_FALSE(users.load("user b\nx").has_value());
   EXPECT_NE(users.find("a"), nullptr);
@@ -71,9 +72,9 @@ TEST(UsersFile, AcceptsTheRulesOfNewerServers) {
   EXPECT_EQ(line_of("user a alldbs %R~r %W~w %R~both %W~both +select|0 -waitaof +@json", "a"),
             "user a off ~both %R~r %W~w resetchannels -@all +select|0 -waitaof +@json");
   EXPECT_EQ(line_of("user a %R~r %R~* %W~*", "a"), "user a off ~* resetchannels -@all");
-  Users users;
+  auth::Users users(command_catalog());
   ASSERT_TRUE(users.load("user a +get -waitaof +select|0 +client|nothing").has_value());
-  EXPECT_EQ(unknown_rules_of(*users.find("a")),
+  EXPECT_EQ(auth::unknown_rules_of(command_catalog(), *users.find("a")),
             (std::vector<std::string>{"-waitaof", "+client|nothing"}));
 }
 
@@ -84,14 +85,14 @@ TEST(UsersFile, ACommentEndsAtEveryKindOfLineEnd) {
 }
 
 TEST(UsersFile, RightsSurviveTheirText) {
-  Users users;
+  auth::Users users(command_catalog());
   ASSERT_TRUE(
       users.load("user a ~k:* ~l &c +@all -@dangerous +keys -config|set\nuser b").has_value());
   for (const char* const name : {"a", "b"}) {
-    const User& user = *users.find(name);
-    User again;
-    for (const base::ByteView rule : words_of_rights(rights_of(user))) {
-      EXPECT_EQ(apply_rule(again, rule), "");
+    const auth::User& user = *users.find(name);
+    auth::User again;
+    for (const base::ByteView rule : auth::words_of_rights(auth::rights_of(user))) {
+      EXPECT_EQ(auth::apply_rule(command_catalog(), again, rule), "");
     }
     EXPECT_EQ(again.commands, user.commands);
     EXPECT_EQ(again.keys, user.keys);
@@ -102,7 +103,7 @@ TEST(UsersFile, RightsSurviveTheirText) {
 
 class UsersTest : public ::testing::Test {
  protected:
-  static Options options_with(const std::shared_ptr<Users>& users) {
+  static Options options_with(const std::shared_ptr<auth::Users>& users) {
     Options options;
     options.users = users;
     return options;
@@ -117,7 +118,7 @@ class UsersTest : public ::testing::Test {
     return client;
   }
 
-  std::shared_ptr<Users> users = std::make_shared<Users>();
+  std::shared_ptr<auth::Users> users = std::make_shared<auth::Users>(command_catalog());
   World world{options_with(users)};
 };
 

@@ -1,6 +1,7 @@
 #include "server/internal/exposure.h"
 
-#include "gateway/resp/users.h"
+#include "gateway/auth/users.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "net/address.h"
 
 #include <fmt/format.h>
@@ -11,6 +12,7 @@
 namespace ostraka::server {
 namespace {
 
+namespace auth = gateway::auth;
 namespace resp = gateway::resp;
 
 enum class Service : std::uint8_t { peers, redis, http };
@@ -51,19 +53,21 @@ std::vector<ExposedAddress> exposed_addresses(const Settings& settings) {
 }
 
 // Health checks often run as a `nopass` user who may only PING.
-bool may_run_more_than_ping(const resp::User& user) {
+bool may_run_more_than_ping(const auth::User& user) {
   const auto matters = [](resp::CommandId id) {
     return id != resp::CommandId::ping && !resp::is_allowed_unauthenticated(id);
   };
   return std::ranges::any_of(user.first_arguments,
-                             [&](const auto& allowed) { return matters(allowed.first); }) ||
+                             [&](const auto& allowed) {
+                               return matters(static_cast<resp::CommandId>(allowed.first));
+                             }) ||
          std::ranges::any_of(resp::all_commands(), [&](const resp::CommandSpec& spec) {
-           return user.may_run(spec.id) && matters(spec.id);
+           return user.may_run(resp::catalog_index(spec.id)) && matters(spec.id);
          });
 }
 
 // A user's name is no secret, so any `nopass` user counts, not only the default one.
-bool is_open(const Settings& settings, const resp::User& user) {
+bool is_open(const Settings& settings, const auth::User& user) {
   const bool needs_secret = user.is_from_file ? !user.needs_no_password : has_password(settings);
   return user.is_on && !needs_secret && may_run_more_than_ping(user);
 }
@@ -93,14 +97,15 @@ base::Result<std::vector<std::string>> check_users(const Settings& settings,
     return warnings;
   }
   const std::string file = "--aclfile " + settings.aclfile;
-  resp::Users users;
+  auth::Users users(resp::command_catalog());
   if (const base::Status read = users.load(acl_text); !read.has_value()) {
     return base::fail(read.error().code, fmt::format("{}: {}", file, read.error().context));
   }
   const std::vector<ExposedAddress> exposed = exposed_addresses(settings);
   const auto redis = std::ranges::find(exposed, Service::redis, &ExposedAddress::service);
   for (const auto& [name, user] : users.all()) {
-    if (const auto unknown = resp::unknown_rules_of(*user); !unknown.empty()) {
+    if (const auto unknown = auth::unknown_rules_of(resp::command_catalog(), *user);
+        !unknown.empty()) {
       warnings.push_back(fmt::format("{}: user {}: no such command here, so no effect: {}", file,
                                      name, fmt::join(unknown, " ")));
     }

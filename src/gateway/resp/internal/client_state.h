@@ -3,13 +3,13 @@
 
 #include "base/time.h"
 #include "codec/resp_writer.h"
+#include "gateway/auth/users.h"
 #include "gateway/resp/command_table.h"
 #include "gateway/resp/internal/guarantees.h"
 #include "gateway/resp/internal/open_transaction.h"
 #include "gateway/resp/internal/subscriptions.h"
 #include "gateway/resp/internal/tracked_client.h"
 #include "gateway/resp/server_info.h"
-#include "gateway/resp/users.h"
 #include "model/ids.h"
 #include "model/shard.h"
 #include "router/router.h"
@@ -90,8 +90,9 @@ struct ClientState {
   codec::RespProtocol protocol = codec::RespProtocol::resp2;
   ChosenDatabase database;
   bool authenticated = false;
-  std::shared_ptr<const User> user;  // whose rights it has; null: of a script, which has its own
-  std::uint64_t rights_seen = 0;     // Users::version() when they were last compared
+  std::shared_ptr<const auth::User>
+      user;                       // whose rights it has; null: of a script, which has its own
+  std::uint64_t rights_seen = 0;  // Users::version() when they were last compared
   bool close_after_reply = false;
   bool no_evict = false;
   bool blocked = false;             // its command waits (blocked.h, pause.h)

@@ -125,8 +125,8 @@ class BackupJob final : public Job {
   bool ask_identity(JobContext& context) {
     const auto& draw_secret = context.server.options.draw_secret;
     const std::string drawn =
-        password_hash(draw_secret ? draw_secret(kIdentityBytes)
-                                  : std::to_string(context.server.prng.next()))
+        auth::password_hash(draw_secret ? draw_secret(kIdentityBytes)
+                                        : std::to_string(context.server.prng.next()))
             .substr(0, kIdentityBytes);
     context.call.add({.code = codec::OpCode::set,
                       .keyspace = kBackupKeyspace,

@@ -47,7 +47,8 @@ std::string_view refusal_of_sync(const ServerContext& server, const ClientState&
 std::string draw_mark(ServerContext& server) {
   constexpr std::size_t kMarkBytes = 40;
   const auto& draw_secret = server.options.draw_secret;
-  return password_hash(draw_secret ? draw_secret(kMarkBytes) : std::to_string(server.prng.next()))
+  return auth::password_hash(draw_secret ? draw_secret(kMarkBytes)
+                                         : std::to_string(server.prng.next()))
       .substr(0, kMarkBytes);
 }
 

@@ -1,6 +1,6 @@
 #include "gateway/resp/internal/key_specs.h"
 
-#include "gateway/resp/users.h"
+#include "gateway/auth/users.h"
 
 #include <algorithm>
 #include <initializer_list>
@@ -143,7 +143,7 @@ std::string_view flags_of_key(const CommandSpec& spec, Arguments words, bool is_
 }
 
 void write_flag_words(std::string_view flags, RespWriter& reply) {
-  const std::vector<base::ByteView> words = words_of_rights(flags);
+  const std::vector<base::ByteView> words = auth::words_of_rights(flags);
   reply.set(words.size());
   for (const base::ByteView word : words) {
     reply.simple(word);

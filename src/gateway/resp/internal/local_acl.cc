@@ -21,20 +21,20 @@ constexpr std::int64_t kPasswordBits = 256;
 constexpr std::int64_t kPasswordBitsMax = 4096;
 
 // As it is for those who ask: the default user may have the password of the node.
-User shown(const ServerContext& server, const User& user) {
-  User out = user;
+auth::User shown(const ServerContext& server, const auth::User& user) {
+  auth::User out = user;
   if (!user.is_from_file && !server.options.password.empty()) {
     out.needs_no_password = false;
-    out.passwords = {password_hash(server.options.password)};
+    out.passwords = {auth::password_hash(server.options.password)};
   }
   return out;
 }
 
 std::string unknown_user(base::ByteView name) {
-  return fmt::format("ERR User '{}' not found", name.substr(0, Denials::kTextBytesMax));
+  return fmt::format("ERR User '{}' not found", name.substr(0, auth::Denials::kTextBytesMax));
 }
 
-void write_denial(const Denial& denial, base::Instant now, RespWriter& reply) {
+void write_denial(const auth::Denial& denial, base::Instant now, RespWriter& reply) {
   reply.map(7);
   reply.bulk("count");
   reply.integer(static_cast<std::int64_t>(denial.count));
@@ -96,7 +96,7 @@ void answer_acl_dryrun(LocalContext& context, Arguments words, RespWriter& reply
     reply.error(fmt::format("ERR Command '{}' not found", command[0].substr(0, 64)));
   } else if (!arity_matches(*spec, command.size())) {
     reply.error(wrong_arity(spec->name));
-  } else if (const MissingRight missing = missing_right(*user, *spec, command); missing.any) {
+  } else if (const auth::MissingRight missing = missing_right(*user, *spec, command); missing.any) {
     reply.bulk(refusal_when_tried(missing));
   } else {
     reply.simple("OK");
@@ -131,7 +131,7 @@ void answer_acl_getuser(LocalContext& context, Arguments words, RespWriter& repl
     reply.null();
     return;
   }
-  const User user = shown(context.server, *found);
+  const auth::User user = shown(context.server, *found);
   reply.map(6);
   reply.bulk("flags");
   reply.set(user.needs_no_password ? 2 : 1);
@@ -147,23 +147,23 @@ void answer_acl_getuser(LocalContext& context, Arguments words, RespWriter& repl
   reply.bulk("commands");
   reply.bulk(fmt::format("{}", fmt::join(user.command_rules, " ")));
   reply.bulk("keys");
-  reply.bulk(keys_of(user));
+  reply.bulk(auth::keys_of(user));
   reply.bulk("channels");
-  reply.bulk(channels_of(user));
+  reply.bulk(auth::channels_of(user));
   reply.bulk("selectors");
   reply.array(0);
 }
 
 void answer_acl_list(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  const Users::ByName& users = context.server.users().all();
+  const auth::Users::ByName& users = context.server.users().all();
   reply.array(users.size());
   for (const auto& [name, user] : users) {
-    reply.bulk(describe_user(shown(context.server, *user)));
+    reply.bulk(auth::describe_user(shown(context.server, *user)));
   }
 }
 
 void answer_acl_log(LocalContext& context, Arguments words, RespWriter& reply) {
-  Denials& denials = context.server.denials;
+  auth::Denials& denials = context.server.denials;
   if (words.size() == 3 && equals_ignoring_case(words[2], "reset")) {
     denials.clear();
     reply.simple("OK");
@@ -185,7 +185,7 @@ void answer_acl_log(LocalContext& context, Arguments words, RespWriter& reply) {
 }
 
 void answer_acl_users(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
-  const Users::ByName& users = context.server.users().all();
+  const auth::Users::ByName& users = context.server.users().all();
   reply.array(users.size());
   for (const auto& [name, user] : users) {
     reply.bulk(name);

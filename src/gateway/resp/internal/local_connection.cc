@@ -86,7 +86,7 @@ void answer_auth(LocalContext& context, Arguments words, RespWriter& reply) {
         "sure your configuration is correct?");
     return;
   }
-  const base::ByteView user = words.size() == 3 ? words[1] : kDefaultUser;
+  const base::ByteView user = words.size() == 3 ? words[1] : auth::kDefaultUser;
   if (!log_in(context.server, context.client, user, words.back(), "AUTH")) {
     reply.error(text::kWrongPass);
     return;

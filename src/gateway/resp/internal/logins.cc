@@ -1,6 +1,6 @@
 #include "gateway/resp/internal/logins.h"
 
-#include "base/sha256.h"
+#include "gateway/auth/permissions.h"
 #include "gateway/resp/internal/local.h"
 #include "gateway/resp/internal/rights.h"
 
@@ -9,53 +9,31 @@
 namespace ostraka::gateway::resp {
 namespace {
 
-void note(ServerContext& server, const ClientState& client, Denial denial) {
+void note(ServerContext& server, const ClientState& client, auth::Denial denial) {
   denial.context = client.transaction.active ? "multi" : "toplevel";
   denial.at = server.executor.now();
   denial.client = describe_client(client, denial.at);
   server.denials.add(std::move(denial));
 }
 
-bool is_password_of(const User& user, const Options& options, base::ByteView password) {
-  const std::string hash = password_hash(password);
-  if (!user.is_from_file) {
-    return options.password.empty() ||
-           base::equal_in_constant_time(password_hash(options.password), hash);
-  }
-  return user.needs_no_password || std::ranges::any_of(user.passwords, [&](const auto& known) {
-           return base::equal_in_constant_time(known, hash);
-         });
-}
-
-std::string_view name_of(Right right) {
-  switch (right) {
-    case Right::command:
-      return "command";
-    case Right::key:
-      return "key";
-    case Right::channel:
-      break;
-  }
-  return "channel";
-}
-
 }  // namespace
 
 bool default_user_logs_in(const ServerContext& server) {
-  const auto user = server.users().find(kDefaultUser);
+  const auto user = server.users().find(auth::kDefaultUser);
   return user->is_from_file ? !user->is_on || !user->needs_no_password
                             : !server.options.password.empty();
 }
 
 void become_default_user(const ServerContext& server, ClientState& client) {
-  client.user = server.users().find(kDefaultUser);
+  client.user = server.users().find(auth::kDefaultUser);
   client.authenticated = !default_user_logs_in(server);
 }
 
 bool log_in(ServerContext& server, ClientState& client, base::ByteView user,
             base::ByteView password, std::string_view command) {
   auto found = server.users().find(user);
-  if (found == nullptr || !found->is_on || !is_password_of(*found, server.options, password)) {
+  if (found == nullptr || !found->is_on ||
+      !auth::is_password_of(*found, server.options.password, password)) {
     note(server, client,
          {.reason = "auth",
           .context = {},
@@ -71,17 +49,17 @@ bool log_in(ServerContext& server, ClientState& client, base::ByteView user,
 }
 
 std::string_view user_name_of(const ClientState& client) {
-  return client.user == nullptr ? kDefaultUser : std::string_view(client.user->name);
+  return client.user == nullptr ? auth::kDefaultUser : std::string_view(client.user->name);
 }
 
 std::string refusal_of_rights(ServerContext& server, const ClientState& client,
                               const CommandSpec& spec, Arguments words) {
-  const MissingRight missing = missing_right(*client.user, spec, words);
+  const auth::MissingRight missing = missing_right(*client.user, spec, words);
   if (!missing.any) {
     return {};
   }
   note(server, client,
-       {.reason = name_of(missing.right),
+       {.reason = auth::name_of(missing.right),
         .context = {},
         .object = std::string(missing.object),
         .user = client.user->name,
@@ -104,7 +82,7 @@ bool may_stay_connected(const ServerContext& server, ClientState& client) {
       std::array{ChannelKind::channel, ChannelKind::pattern, ChannelKind::shard},
       [&client](ChannelKind kind) {
         return std::ranges::all_of(client.subscriptions.of(kind), [&](const std::string& name) {
-          return may_listen(*client.user, name, kind == ChannelKind::pattern);
+          return auth::may_listen(*client.user, name, kind == ChannelKind::pattern);
         });
       });
 }

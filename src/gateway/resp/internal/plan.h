@@ -13,9 +13,12 @@
 #include <string>
 #include <string_view>
 
+namespace ostraka::gateway::auth {
+struct User;
+}  // namespace ostraka::gateway::auth
+
 namespace ostraka::gateway::resp {
 
-struct User;  // users.h
 struct ServerContext;
 class ScriptTexts;
 
@@ -94,9 +97,9 @@ struct EncodeContext {
   model::Partition partition;
   std::uint32_t database_number;
   codec::RespProtocol protocol;
-  const User* user;      // null: a script, whose rights are its own
-  ScriptTexts& scripts;  // that this node has seen
-  std::int64_t now_ms;   // log time, about; whether a time from now is in range
+  const auth::User* user;  // null: a script, whose rights are its own
+  ScriptTexts& scripts;    // that this node has seen
+  std::int64_t now_ms;     // log time, about; whether a time from now is in range
   std::uint64_t random;
   std::size_t value_bytes_max;
   std::int64_t writer;  // writer_of()

@@ -1,6 +1,7 @@
 #include "gateway/resp/internal/script_client.h"
 
 #include "codec/result_value.h"
+#include "gateway/resp/acl/command_catalog.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/leaderless_commands.h"
 #include "gateway/resp/internal/publishing.h"
@@ -26,7 +27,7 @@ constexpr std::string_view kNoKeyNamed =
 }  // namespace
 
 ScriptClient::ScriptClient(ServerContext& server, port::ScriptState& state, bool has_one_database,
-                           std::shared_ptr<const User> user)
+                           std::shared_ptr<const auth::User> user)
     : server_(server), state_(state), has_one_database_(has_one_database), user_(std::move(user)) {
   client_.authenticated = true;
 }
@@ -47,7 +48,7 @@ bool ScriptClient::may_call(std::span<const base::ByteView> words) {
   }
   const CommandSpec& spec = *find_called(words);
   return arity_matches(spec, words.size()) ? !missing_right(*user_, spec, words).any
-                                           : user_->may_run(spec.id);
+                                           : user_->may_run(catalog_index(spec.id));
 }
 
 void ScriptClient::call(std::span<const base::ByteView> words, port::ReplyForm form,
@@ -68,8 +69,8 @@ void ScriptClient::call(std::span<const base::ByteView> words, port::ReplyForm f
              handler_of(spec->id).blocks_with(words)) {
     reply.error("ERR " + std::string(words[0]) +
                 " command is not allowed with BLOCK option from scripts");
-  } else if (const MissingRight missing =
-                 user_ == nullptr ? MissingRight() : missing_right(*user_, *spec, words);
+  } else if (const auth::MissingRight missing =
+                 user_ == nullptr ? auth::MissingRight() : missing_right(*user_, *spec, words);
              missing.any) {
     reply.error(refusal_to_script(missing));
   } else {

@@ -30,7 +30,7 @@ class ScriptClient final : public port::ScriptHost {
   // `server` stands for this node, as far as commands ask it.
   // `user`: whose rights its scripts have; null: they may do everything.
   ScriptClient(ServerContext& server, port::ScriptState& state, bool has_one_database,
-               std::shared_ptr<const User> user);
+               std::shared_ptr<const auth::User> user);
 
   // The next commands are those of this step, which outlives them.
   void begin(const ScriptStep& step);
@@ -74,7 +74,7 @@ class ScriptClient final : public port::ScriptHost {
   ServerContext& server_;
   port::ScriptState& state_;
   bool has_one_database_;
-  std::shared_ptr<const User> user_;
+  std::shared_ptr<const auth::User> user_;
   const ScriptStep* step_ = nullptr;
   bool is_read_only_ = false;
   ClientState client_;

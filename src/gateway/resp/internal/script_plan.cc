@@ -79,8 +79,8 @@ bool names_script_by_digest(CommandId id) {
   return id == CommandId::evalsha || id == CommandId::evalsha_ro;
 }
 
-std::string rights_of_scripts(const User* user) {
-  return user == nullptr || user->may_do_all() ? std::string() : rights_of(*user);
+std::string rights_of_scripts(const auth::User* user) {
+  return user == nullptr || user->may_do_all() ? std::string() : auth::rights_of(*user);
 }
 
 std::string digest_from(base::ByteView word) {

@@ -11,7 +11,7 @@
 namespace ostraka::gateway::resp {
 
 // What the scripts of a user may do, for ScriptRequest::rights.
-[[nodiscard]] std::string rights_of_scripts(const User* user);
+[[nodiscard]] std::string rights_of_scripts(const auth::User* user);
 [[nodiscard]] bool names_script_by_digest(CommandId id);
 
 // The digest as it is stored: in lower case.

@@ -4,13 +4,13 @@
 #pragma once
 
 #include "base/prng.h"
+#include "gateway/auth/acl_log.h"
 #include "gateway/memory/client_memory.h"
 #include "gateway/resp/channels.h"
 #include "gateway/resp/cluster_view.h"
 #include "gateway/resp/internal/client_state.h"
 #include "gateway/resp/internal/cursor_cache.h"
 #include "gateway/resp/internal/database_moves.h"
-#include "gateway/resp/internal/denials.h"
 #include "gateway/resp/internal/latency_events.h"
 #include "gateway/resp/internal/monitors.h"
 #include "gateway/resp/internal/pause.h"
@@ -57,12 +57,12 @@ struct ServerContext {
   Monitors monitors = {};
   SlowLog slow_log = {};
   LatencyEvents latency_events = {};
-  Denials denials = {};
+  auth::Denials denials = {};
   bool has_new_settings = false;  // by CONFIG SET, since the last look at time-outs
   bool is_retired = false;        // the node was removed: every command is refused
   std::uint32_t dumps = 0;        // that are being sent (SYNC)
 
-  [[nodiscard]] const Users& users() const { return *options.users; }
+  [[nodiscard]] const auth::Users& users() const { return *options.users; }
 };
 
 // Whether every node knows hashes, sets and what else has elements.

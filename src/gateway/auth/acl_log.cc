@@ -1,9 +1,9 @@
-#include "gateway/resp/internal/denials.h"
+#include "gateway/auth/acl_log.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace ostraka::gateway::resp {
+namespace ostraka::gateway::auth {
 namespace {
 
 constexpr base::Duration kTogether = base::Duration::seconds(60);
@@ -28,4 +28,4 @@ void Denials::add(Denial denial) {
   }
 }
 
-}  // namespace ostraka::gateway::resp
+}  // namespace ostraka::gateway::auth

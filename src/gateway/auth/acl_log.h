@@ -11,7 +11,7 @@
 #include <deque>
 #include <string>
 
-namespace ostraka::gateway::resp {
+namespace ostraka::gateway::auth {
 
 struct Denial {
   std::string_view reason;   // "auth", "command", "key" or "channel"
@@ -37,4 +37,4 @@ class Denials {
   std::deque<Denial> entries_;
 };
 
-}  // namespace ostraka::gateway::resp
+}  // namespace ostraka::gateway::auth

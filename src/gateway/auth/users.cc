@@ -1,13 +1,15 @@
-#include "gateway/resp/users.h"
+#include "gateway/auth/users.h"
 
 #include "base/sha256.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <initializer_list>
+#include <optional>
 #include <utility>
 
-namespace ostraka::gateway::resp {
+namespace ostraka::gateway::auth {
 namespace {
 
 constexpr std::string_view kUnknownCommand = "Unknown command or category name in ACL";
@@ -29,67 +31,52 @@ bool is_hash(base::ByteView text) {
 }
 
 // The commands that a name without its sign stands for; none: nothing is called so.
-std::bitset<kCommandCount> commands_named(std::string_view name) {
-  std::bitset<kCommandCount> named;
-  if (name == "@all") {
-    return named.set();
-  }
-  if (name.starts_with('@')) {
-    for (const CommandSpec& spec : all_commands()) {
-      const auto categories = categories_of(spec);
-      named.set(static_cast<std::size_t>(spec.id),
-                std::ranges::find(categories, name) != categories.end());
-    }
-    return named;
-  }
-  if (const CommandSpec* const spec = find_command(name); spec != nullptr) {
-    named.set(static_cast<std::size_t>(spec->id));
-    for (const CommandSpec& subcommand : subcommands_of(*spec)) {
-      named.set(static_cast<std::size_t>(subcommand.id));
-    }
-  }
-  return named;
+CommandSet commands_named(const CommandCatalog& catalog, std::string_view name) {
+  return name == "@all" ? catalog.all() : catalog.named(name);
+}
+
+bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
+  return std::ranges::find(words, word) != words.end();
 }
 
 // Rules from a file of a newer Redis or Valkey name commands that do not exist here. A misspelt
 // category is still refused, because "-@dangerus" would leave many commands allowed.
 bool may_exist_elsewhere(std::string_view name) {
-  constexpr std::string_view kModuleCategories =
-      "@bloom @cms @cuckoo @json @search @tdigest @timeseries @topk";
   if (name.starts_with('@')) {
-    return has_word(kModuleCategories, name);
+    return is_one_of(name, {"@bloom", "@cms", "@cuckoo", "@json", "@search", "@tdigest",
+                            "@timeseries", "@topk"});
   }
   return name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._-|") == name.npos &&
          !name.starts_with('|') && !name.ends_with('|') && std::ranges::count(name, '|') <= 1;
 }
 
-// For "select|0" the command SELECT. Null if the name has another form, or names a subcommand.
-const CommandSpec* command_before_argument(std::string_view name) {
+// For "select|0" the command SELECT. None if the name has another form, or names a subcommand.
+std::optional<CommandIndex> command_before_argument(const CommandCatalog& catalog,
+                                                    std::string_view name) {
   const std::size_t bar = name.find('|');
   if (bar == name.npos || bar + 1 == name.size()) {
-    return nullptr;
+    return std::nullopt;
   }
-  const CommandSpec* const spec = find_command(name.substr(0, bar));
-  return spec == nullptr || is_container(*spec) ? nullptr : spec;
+  return catalog.find_leaf(name.substr(0, bar));
 }
 
-std::string change_commands(User& user, base::ByteView rule) {
+std::string change_commands(const CommandCatalog& catalog, User& user, base::ByteView rule) {
   const std::string text = lower(rule);
   const std::string_view name = std::string_view(text).substr(1);
-  const std::bitset<kCommandCount> named = commands_named(name);
-  if (const CommandSpec* const spec = command_before_argument(name); spec != nullptr) {
+  const CommandSet named = commands_named(catalog, name);
+  if (const auto command = command_before_argument(catalog, name); command.has_value()) {
     if (rule[0] == '-') {
       return "a first argument can only be allowed: deny the command, then allow its arguments "
              "(-select +select|0)";
     }
-    user.first_arguments.emplace_back(spec->id, name.substr(name.find('|') + 1));
+    user.first_arguments.emplace_back(*command, name.substr(name.find('|') + 1));
   } else if (named.none() && !may_exist_elsewhere(name)) {
     return std::string(kUnknownCommand);
   }
   user.commands = rule[0] == '+' ? user.commands | named : user.commands & ~named;
-  std::erase_if(user.first_arguments, [&named](const auto& allowed) {
-    return named.test(static_cast<std::size_t>(allowed.first));
-  });
+  user.has_all_commands = user.commands == catalog.all();
+  std::erase_if(user.first_arguments,
+                [&named](const auto& allowed) { return named.test(allowed.first); });
   // What was said earlier of the same commands counts no more.
   std::erase_if(user.command_rules, [&](const std::string& earlier) {
     const std::string_view other = std::string_view(earlier).substr(1);
@@ -172,7 +159,7 @@ std::string change_passwords(User& user, base::ByteView rule) {
 }
 
 // Rules that are words. False: it is none of them.
-bool apply_word(User& user, std::string_view word) {
+bool apply_word(const CommandCatalog& catalog, User& user, std::string_view word) {
   if (word == "on" || word == "off") {
     user.is_on = word == "on";
   } else if (word == "nopass" || word == "resetpass") {
@@ -187,13 +174,14 @@ bool apply_word(User& user, std::string_view word) {
     user.has_all_channels = word == "allchannels";
     user.channels.clear();
   } else if (word == "allcommands" || word == "nocommands") {
-    static_cast<void>(change_commands(user, word == "allcommands" ? "+@all" : "-@all"));
+    static_cast<void>(change_commands(catalog, user, word == "allcommands" ? "+@all" : "-@all"));
   } else if (word == "reset") {
     user = {.name = user.name, .is_from_file = user.is_from_file};
   } else {
     // These only restate what always holds here: RESTORE checks its payload, no user has selectors,
     // and every user may select every database.
-    return has_word("sanitize-payload skip-sanitize-payload clearselectors alldbs", word);
+    return is_one_of(word,
+                     {"sanitize-payload", "skip-sanitize-payload", "clearselectors", "alldbs"});
   }
   return true;
 }
@@ -204,11 +192,12 @@ std::string patterns_of(char sign, bool has_all, const std::vector<std::string>&
                                fmt::join(patterns, fmt::format(" {}", sign)));
 }
 
-std::shared_ptr<User> make_default() {
+std::shared_ptr<User> make_default(const CommandCatalog& catalog) {
   return std::make_shared<User>(User{.name = std::string(kDefaultUser),
                                      .is_on = true,
                                      .needs_no_password = true,
-                                     .commands = std::bitset<kCommandCount>().set(),
+                                     .commands = catalog.all(),
+                                     .has_all_commands = true,
                                      .command_rules = {"+@all"},
                                      .has_all_keys = true,
                                      .has_all_channels = true});
@@ -222,13 +211,14 @@ bool would_gain_rights_unproven(const User& before, const User& after) {
 }
 
 // Why the line is wrong; empty: the user has been added.
-std::string read_line(const std::vector<base::ByteView>& words, Users::ByName& users) {
+std::string read_line(const CommandCatalog& catalog, const std::vector<base::ByteView>& words,
+                      Users::ByName& users) {
   if (lower(words[0]) != "user" || words.size() < 2) {
     return "a line begins with: user NAME";
   }
   auto user = std::make_shared<User>(User{.name = std::string(words[1]), .is_from_file = true});
   for (std::size_t i = 2; i < words.size(); ++i) {
-    if (const std::string error = apply_rule(*user, words[i]); !error.empty()) {
+    if (const std::string error = apply_rule(catalog, *user, words[i]); !error.empty()) {
       // A password must not reach the log.
       const bool is_secret = words[i][0] == '>' || words[i][0] == '<';
       return fmt::format("user {}, '{}': {}", words[1],
@@ -258,9 +248,9 @@ std::string password_hash(base::ByteView password) {
   return fmt::format("{:02x}", fmt::join(digest, ""));
 }
 
-std::string apply_rule(User& user, base::ByteView rule) {
+std::string apply_rule(const CommandCatalog& catalog, User& user, base::ByteView rule) {
   const std::string word = lower(rule);
-  if (apply_word(user, word)) {
+  if (apply_word(catalog, user, word)) {
     return {};
   }
   if (word == "resetdbs" || word.starts_with("db=")) {
@@ -273,7 +263,7 @@ std::string apply_rule(User& user, base::ByteView rule) {
   switch (rule[0]) {
     case '+':
     case '-':
-      return change_commands(user, rule);
+      return change_commands(catalog, user, rule);
     case '>':
     case '<':
     case '#':
@@ -293,11 +283,12 @@ std::string apply_rule(User& user, base::ByteView rule) {
   }
 }
 
-std::vector<std::string> unknown_rules_of(const User& user) {
+std::vector<std::string> unknown_rules_of(const CommandCatalog& catalog, const User& user) {
   std::vector<std::string> unknown;
   for (const std::string& rule : user.command_rules) {
     const std::string_view name = std::string_view(rule).substr(1);
-    if (commands_named(name).none() && command_before_argument(name) == nullptr) {
+    if (commands_named(catalog, name).none() &&
+        !command_before_argument(catalog, name).has_value()) {
       unknown.push_back(rule);
     }
   }
@@ -343,7 +334,9 @@ std::string describe_user(const User& user) {
   return line + " " + rights_of(user);
 }
 
-Users::Users() { users_.emplace(kDefaultUser, make_default()); }
+Users::Users(const CommandCatalog& catalog) : catalog_(catalog) {
+  users_.emplace(kDefaultUser, make_default(catalog_));
+}
 
 base::Status Users::load(base::ByteView text) {
   const auto bad = [](const std::string& what) {
@@ -363,14 +356,14 @@ base::Status Users::load(base::ByteView text) {
     if (words.empty() || words[0].starts_with('#')) {
       continue;
     }
-    if (const std::string error = read_line(words, read); !error.empty()) {
+    if (const std::string error = read_line(catalog_, words, read); !error.empty()) {
       return bad(fmt::format(
           "line {}: {}{}", number, error,
           line.contains("\u00a0") ? " (the line has a no-break space; use ordinary spaces)" : ""));
     }
   }
   if (!read.contains(kDefaultUser)) {
-    read.emplace(kDefaultUser, make_default());
+    read.emplace(kDefaultUser, make_default(catalog_));
   }
   for (auto& [name, user] : users_) {  // connections point to them
     const auto now = read.find(name);
@@ -391,4 +384,4 @@ std::shared_ptr<const User> Users::find(base::ByteView name) const {
   return found == users_.end() ? nullptr : found->second;
 }
 
-}  // namespace ostraka::gateway::resp
+}  // namespace ostraka::gateway::auth

@@ -1,23 +1,22 @@
-// Who may log in with Redis' commands, and what each may do: the lines of a file as Redis keeps
-// them (aclfile).
+// Users and their permissions, read from a file in the format of Redis' aclfile.
 //
-// One object for all Redis addresses of a node. Threads: the node's reactor.
+// One object for all client addresses of a node. Threads: the node's reactor.
 #pragma once
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "gateway/resp/command_table.h"
+#include "gateway/auth/command_catalog.h"
 
-#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
-namespace ostraka::gateway::resp {
+namespace ostraka::gateway::auth {
 
 // Whom a connection belongs to that has not said who it is.
 inline constexpr std::string_view kDefaultUser = "default";
@@ -27,10 +26,11 @@ struct User {
   bool is_on = false;
   bool needs_no_password = false;
   std::vector<std::string> passwords = {};  // SHA-256, in 64 hexadecimal digits each
-  std::bitset<kCommandCount> commands = {};
+  CommandSet commands = {};
+  bool has_all_commands = false;                       // `commands` is the whole catalog
   std::vector<std::string> command_rules = {"-@all"};  // what made `commands`
   // "+select|0": commands that are allowed only with this first argument, in lower case.
-  std::vector<std::pair<CommandId, std::string>> first_arguments = {};
+  std::vector<std::pair<CommandIndex, std::string>> first_arguments = {};
   bool has_all_keys = false;
   // Patterns: "~", "%R~" and "%W~". A pattern is in at most one of the three lists.
   std::vector<std::string> keys = {};
@@ -41,18 +41,18 @@ struct User {
   bool is_from_file = false;  // else the default user, whose password is that of the node
   bool is_removed = false;    // connections hold on to their user until they end
 
-  [[nodiscard]] bool may_run(CommandId id) const {
-    return commands.test(static_cast<std::size_t>(id));
-  }
+  [[nodiscard]] bool may_run(CommandIndex command) const { return commands.test(command); }
   [[nodiscard]] bool may_do_all() const {
-    return has_all_keys && has_all_channels && commands.all();
+    return has_all_keys && has_all_channels && has_all_commands;
   }
 };
 
 // One word of a line, as "+get" or "~cache:*". Why it is none, in Redis' words; empty: done.
-[[nodiscard]] std::string apply_rule(User& user, base::ByteView rule);
+[[nodiscard]] std::string apply_rule(const CommandCatalog& catalog, User& user,
+                                     base::ByteView rule);
 // The rules that name a command or category that this program lacks. They have no effect.
-[[nodiscard]] std::vector<std::string> unknown_rules_of(const User& user);
+[[nodiscard]] std::vector<std::string> unknown_rules_of(const CommandCatalog& catalog,
+                                                        const User& user);
 // Commands, keys and channels, as apply_rule() takes them, separated by blanks.
 [[nodiscard]] std::string rights_of(const User& user);
 // The words of a line or of rights.
@@ -70,8 +70,8 @@ class Users {
   static constexpr std::size_t kFileBytesMax = std::size_t{4} << 20;
   using ByName = std::map<std::string, std::shared_ptr<User>, std::less<>>;
 
-  // There is only the default user, who may do everything.
-  Users();
+  // There is only the default user, who may do everything. `catalog` must outlive this object.
+  explicit Users(const CommandCatalog& catalog);
   // The text of a file, instead of what was. Error: invalid_argument, which names the line; then
   // nothing has changed. Connections have the new rights of their user from their next command on,
   // except that those of a restricted `nopass` user are closed when the user stops being `nopass`.
@@ -83,8 +83,9 @@ class Users {
   [[nodiscard]] std::uint64_t version() const { return version_; }
 
  private:
+  const CommandCatalog& catalog_;
   ByName users_;
   std::uint64_t version_ = 1;
 };
 
-}  // namespace ostraka::gateway::resp
+}  // namespace ostraka::gateway::auth

@@ -1,0 +1,57 @@
+#include "gateway/auth/permissions.h"
+
+#include "base/glob.h"
+#include "base/sha256.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+namespace ostraka::gateway::auth {
+namespace {
+
+bool matches_any(const std::vector<std::string>& patterns, base::ByteView text) {
+  return std::ranges::any_of(
+      patterns, [text](const std::string& pattern) { return base::glob_matches(pattern, text); });
+}
+
+}  // namespace
+
+std::string_view name_of(Right right) {
+  switch (right) {
+    case Right::command:
+      return "command";
+    case Right::key:
+      return "key";
+    case Right::channel:
+      break;
+  }
+  return "channel";
+}
+
+bool is_password_of(const User& user, base::ByteView node_password, base::ByteView password) {
+  const std::string hash = password_hash(password);
+  if (!user.is_from_file) {
+    return node_password.empty() ||
+           base::equal_in_constant_time(password_hash(node_password), hash);
+  }
+  return user.needs_no_password || std::ranges::any_of(user.passwords, [&](const auto& known) {
+           return base::equal_in_constant_time(known, hash);
+         });
+}
+
+bool has_full_access(const User& user, base::ByteView key) { return matches_any(user.keys, key); }
+
+bool has_restricted_access(const User& user, base::ByteView key, bool reads, bool writes) {
+  return (!writes && matches_any(user.read_only_keys, key)) ||
+         (!reads && matches_any(user.write_only_keys, key));
+}
+
+// A pattern is not compared as one: it could match what the user's own patterns do not.
+bool may_listen(const User& user, base::ByteView channel, bool is_pattern) {
+  return user.has_all_channels ||
+         (is_pattern ? std::ranges::find(user.channels, channel) != user.channels.end()
+                     : matches_any(user.channels, channel));
+}
+
+}  // namespace ostraka::gateway::auth
