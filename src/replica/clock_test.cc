@@ -60,7 +60,7 @@ TEST_F(ClockTest, ASlowClockThatAnswersFirstWaitsForTheRest) {
   EXPECT_GE(world.replica->log_time_now().as_milliseconds(), wall() - 1);
 }
 
-// The simulator's e7_slow_clock, seed 263: the right clock's answer came after the next question.
+// The simulator's ttl_slow_clock, seed 263: the right clock's answer came after the next question.
 TEST_F(ClockTest, ASlowClockThatIsTheOnlyOtherOneIsTakenWhenNoAnswerCanBeOnItsWay) {
   answer(kPeer, kSlow);
   world.run(base::Duration::milliseconds(250));

@@ -1,145 +1,145 @@
 # The scenarios travel inside the program.
 set(scenario_names
-    appointed_availability
-    appointed_chain
-    appointed_chain_repair
-    appointed_performance
-    appointed_protection
-    appointed_replaced
+    ack_power_loss
+    chain_repair
+    chain_transactions
+    clock_fence
+    clock_fence_leaderless
     clocks
     clocks_late_ack
     clocks_paxos_late_ack
     clocks_rates
-    clocks_rates_apart
+    clocks_rates_beyond_bound
     clocks_suspended
-    cut_calm
-    cut_faults
-    cut_steps
-    d1_ack_power
     damage_moves
+    damage_repair
     damage_resharding
     damaged_learner
-    e10_next_version
-    e2_kinds
-    e2_leaderless
-    e2_sessions
-    e3_pairs
-    e4_calm
-    e5_lease_resets
-    e5_lease_restarts
-    e5_paxos_promise
-    e5_promise
-    e6_pipelines
-    e7_expiry
-    e7_put_back
-    e7_short_locks
-    e7_slow_clock
-    e7_wall_step
-    e8_old_flags
-    e8_wiped_voter
-    e9_bulk
-    e9_slow_links
+    dead_node_returns
+    disk_full
+    disk_full_reserve
     election_long_links
-    elements
-    elements_shards
-    elements_snapshot
+    election_prevote
+    election_removed_node
+    election_stale_leader
+    exactly_once_counters
+    exactly_once_expired_retry
+    exactly_once_leader_crashes
+    exactly_once_session_expiry
+    exactly_once_split
+    fault_pairs
     fsync_failures
-    groups
+    large_values_heartbeats
+    large_values_slow_links
     last_writer_skew
+    leaderless_rebalancing
+    leaderless_sloppy_quorums
+    leaderless_strict_quorums
+    leaderless_tombstones
+    lease_connection_resets
+    lease_promise
+    lease_restarts
+    lists_and_sets
+    lists_and_sets_shard_changes
+    lists_and_sets_snapshot
     lossy
     members
+    membership_single_change
+    membership_uncommitted_removal
     merge_crashes
+    merge_random_faults
     merge_slow_links
+    move_from_two_nodes
+    move_power_loss
     move_power_others
+    move_random_faults
+    move_stale_controller
+    move_target_disk_full
+    mvcc_clock_skew
+    mvcc_historical_reads
+    mvcc_read_timestamps
+    mvcc_skew_rejection
+    mvcc_snapshot_timestamps
+    no_faults
     one_vote_per_term
     operator_move_merge
     operator_split_merge
+    overload
+    partition_each_link_3
+    partition_each_link_4
+    partition_each_link_5
+    partition_isolated_leader
+    partition_minority
+    partition_random
+    partition_topologies
+    paxos_ballots
+    paxos_lease_promise
+    paxos_log_gaps
+    paxos_read_index
+    paxos_snapshot_install
+    paxos_transfer_lease
+    pipelines_leader_changes
     pipelines_resharding
     power_all
+    primary_backup_availability
+    primary_backup_performance
+    primary_backup_protection
+    primary_backup_replacement
     queues
     queues_alive
-    s10_paxos_read
-    s10_read_index
-    s11_install
-    s11_paxos_install
-    s11_snapshots
-    s11_streams
-    s13_damaged_log
-    s13_last_sector
-    s13_one_node
-    s15_disk_full
-    s15_reserve
-    s18_counters
-    s18_crashes
-    s18_expired
-    s18_sessions
-    s20_all_slow
-    s20_slow_leader
-    s21_rotten_data
-    s24_put_back
-    s24_upgrade
-    s18_split
-    s1_old_term
-    s1_paxos_ballots
-    s1_paxos_gaps
-    s25_split
-    s25_split_power
-    s27_bank
-    s27_clocks
-    s27_coordinator
-    s27_flush
-    s27_sealed
-    s27_full_disks
-    s27_merging
-    s27_mixed
-    s27_past
-    s27_paused
-    s27_thinking
-    s27_witnesses
-    s27_pipelines
-    s27_read_times
-    s27_reserve
-    s27_snapshots
-    s2_vote_damaged
-    s2_vote_power
-    s31_clocks
-    s31_commit_wait
-    s31_fence
-    s31_fence_ring
-    s31_fixed_moments
-    s31_refusals
-    s32_controllers
-    s32_full_target
-    s32_given_up
-    s32_move_power
-    s32_two_moves
-    s35_moves
-    s35_quorums
-    s37_carts
-    s37_graves
-    s4_single_change
-    s7_cuts_3
-    s7_cuts_4
-    s7_cuts_5
-    s7_isolated
-    s7_minority
-    s7_prevote
-    s7_random
-    s7_removed
-    s7_stale_leader
-    s7_topologies
-    s8_paxos_transfer
-    s8_transfer_lease
-    s_overload
-    s_removal_not_agreed
+    raft_old_term_commit
+    read_index
+    resharding_controller_failure
+    resharding_no_faults
+    resharding_random_faults
+    scans_shard_changes
     scripts
-    shards_merging
-    shards_moving
+    session_all_keyspace_kinds
+    session_leaderless
+    session_shard_changes
+    slow_disk_all_nodes
+    slow_disk_leader
+    snapshot_concurrent_streams
+    snapshot_install
+    snapshot_power_loss
+    split_power_loss
+    split_under_load
     states_compared
     storm
+    stream_consumer_groups
     swarm
+    transfer_lease
     transfer_restarted
-    walks_split
+    ttl_clocks_set_back
+    ttl_leader_changes
+    ttl_short_locks
+    ttl_slow_clock
+    ttl_wall_clock_step
+    txn_atomic_flush
+    txn_bank
+    txn_clock_skew
+    txn_commit_wait
+    txn_coordinator_failure
+    txn_coordinator_paused
+    txn_disk_full
+    txn_flush_reserve
+    txn_interactive
+    txn_mixed_keyspaces
+    txn_parallel_commit_late_prepare
+    txn_pipelines
+    txn_shard_changes
+    txn_shard_locks
+    txn_snapshot_isolation
+    upgrade_downgrade_race
+    upgrade_rolling
+    upgrade_unknown_entry
+    vote_damaged
+    vote_power_loss
+    wal_damaged
+    wal_damaged_single_node
+    wal_last_sector
+    wiped_voter
+    wiped_voter_old_flags
     zab_dropped
     zab_kept
     zab_lagging
@@ -175,7 +175,7 @@ foreach(lesson IN ITEMS shard transaction)
   set(generated_page ${CMAKE_CURRENT_BINARY_DIR}/${lesson}_lesson_page.cc)
   list(APPEND generated_pages ${generated_page})
   file(CONFIGURE OUTPUT ${generated_page} @ONLY CONTENT "// Generated from docs/lab/@lesson@s.md.
-#include \"sim/@lesson@_lesson.h\"
+#include \"sim/lessons/@lesson@_lesson.h\"
 
 namespace ostraka::sim {
 
@@ -239,6 +239,7 @@ ostraka_module(
     recording.cc
     runner.cc
     scenario.cc
+    scenario_aliases.cc
     schedule.cc
     shard_lesson.cc
     shard_watch.cc
@@ -260,6 +261,7 @@ ostraka_module(
     recording.h
     runner.h
     scenario.h
+    scenario_aliases.h
     schedule.h
     shard_lesson.h
     shard_watch.h
@@ -315,6 +317,7 @@ ostraka_module(
   TESTS
     message_control_test.cc
     recording_test.cc
+    scenario_aliases_test.cc
     schedule_test.cc
     shard_lesson_test.cc
     shard_watch_test.cc

@@ -49,8 +49,8 @@ std::size_t count(const lab::Record& record, lab::EventKind kind) {
 
 TEST(Recording, AFailedRunShowsItsViolation) {
   for (const auto& [scenario, bug, rule] :
-       {std::tuple{"s2_vote_power", "raft:vote_before_durable", "R1"},
-        std::tuple{"d1_ack_power", "raft:ack_before_durable", "R7"},
+       {std::tuple{"vote_power_loss", "raft:vote_before_durable", "R1"},
+        std::tuple{"ack_power_loss", "raft:ack_before_durable", "R7"},
         std::tuple{"zab_overflow", "zab:ignore_counter_limit", "Z6"}}) {
     const RunResult result = run(scenario, bug, Recording::Window{});
     ASSERT_TRUE(result.record.has_value());
@@ -70,7 +70,7 @@ TEST(Recording, AFailedRunShowsItsViolation) {
 }
 
 TEST(Recording, TheMachinesThatAViolationNamesAreItsEvents) {
-  const RunResult result = run("s2_vote_power", "raft:vote_before_durable", Recording::Window{});
+  const RunResult result = run("vote_power_loss", "raft:vote_before_durable", Recording::Window{});
   ASSERT_TRUE(result.record.has_value());
   const lab::Judgement& safety = result.record->properties.front();
   // R1: two nodes lead one term.

@@ -7,7 +7,7 @@ import {ostraka, verdictOf} from "./harness.mjs";
 // A run of the simulator in which a planted bug is found, as the file that --trace writes.
 export function simulate(folder, ending) {
   const path = join(folder, "sim." + ending);
-  const ended = spawnSync(ostraka(), ["sim", "--scenario", "s1_old_term", "--plant",
+  const ended = spawnSync(ostraka(), ["sim", "--scenario", "raft_old_term_commit", "--plant",
     "raft:commit_any_term", "--trace", path]);
   assert.equal(ended.status, 1, "the bug is found");
   return path;
@@ -20,7 +20,7 @@ export async function showsViolation(page) {
   assert.ok(await page.locator(".dg-message").count() > 20);
   assert.equal(await verdictOf(page, "safety"), "violated");
   await page.locator('[data-property="safety"]', {hasText: "a quorum has"}).waitFor();
-  await page.locator("#changes", {hasText: "ostraka sim --scenario s1_old_term --seed 1 " +
+  await page.locator("#changes", {hasText: "ostraka sim --scenario raft_old_term_commit --seed 1 " +
     "--plant raft:commit_any_term"}).waitFor();
   await page.keyboard.press("Home");
   assert.equal(await page.locator("#cursor").inputValue(), "0");

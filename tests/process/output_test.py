@@ -42,8 +42,8 @@ def check_full(words):
 
 def check_commands(history):
     for words in (["lab", "list"], ["lab", "show", "raft"], ["lab", "run", "raft"],
-                  ["sim", "--list"], ["sim", "--scenario", "s1_old_term"],
-                  ["sim", "--scenario", "s1_old_term", "--json"], ["completion", "bash"],
+                  ["sim", "--list"], ["sim", "--scenario", "raft_old_term_commit"],
+                  ["sim", "--scenario", "raft_old_term_commit", "--json"], ["completion", "bash"],
                   ["check", str(history)], ["version"], ["--help"], ["lab", "run", "--help"]):
         check_closed(words)
     for words in (["lab", "list"], ["completion", "zsh"], ["version"], ["--help"]):

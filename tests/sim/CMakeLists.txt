@@ -23,7 +23,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
     set_tests_properties(sim.exact.${scenario} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
   # A program whose runs depend on an address does not pass that.
-  add_test(NAME sim.exact_can_fail COMMAND ${same_trace} e4_calm --plant sim:seed_by_address)
+  add_test(NAME sim.exact_can_fail COMMAND ${same_trace} no_faults --plant sim:seed_by_address)
   set_tests_properties(sim.exact_can_fail PROPERTIES LABELS sim PASS_REGULAR_EXPRESSION "two runs differ")
   # The words of the first release for them, in flags and in a scenario.
   file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/released_words.scn
@@ -36,9 +36,9 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   add_test(NAME sim.placement COMMAND ostraka sim --placement --nodes 50 --shards 5000 --zones 5)
   set_tests_properties(sim.placement PROPERTIES LABELS sim)
   # Seeds that once found something, in the product or in a checker.
-  foreach(run IN ITEMS e7_slow_clock:3 e7_wall_step:10 e7_wall_step:23 fsync_failures:2 e8_wiped_voter:102 s13_damaged_log:2
-                       s13_one_node:4 s7_minority:500006 s7_topologies:101
-                       shards_merging:3 storm:110)
+  foreach(run IN ITEMS ttl_slow_clock:3 ttl_wall_clock_step:10 ttl_wall_clock_step:23 fsync_failures:2 wiped_voter:102 wal_damaged:2
+                       wal_damaged_single_node:4 partition_minority:500006 partition_topologies:101
+                       merge_random_faults:3 storm:110)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)
     list(GET parts 1 seed)
@@ -53,7 +53,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   endforeach()
   # A database is cut under the other engines, too.
   foreach(engine IN ITEMS multi-paxos zab)
-    foreach(scenario IN ITEMS cut_calm cut_faults cut_steps)
+    foreach(scenario IN ITEMS resharding_no_faults resharding_random_faults resharding_controller_failure)
       add_test(NAME sim.${scenario}.${engine} COMMAND ostraka sim --scenario ${scenario} --engine ${engine})
       set_tests_properties(sim.${scenario}.${engine} PROPERTIES LABELS sim TIMEOUT 300)
     endforeach()
@@ -61,7 +61,7 @@ if(TARGET ostraka AND BUILD_TESTING AND NOT OSTRAKA_FUZZ AND NOT OSTRAKA_SANITIZ
   # Under ZAB: 11 and 14 found candidates that were elected for ever by nodes that could not reach
   # them, and a snapshot that a leader refused to send before it served.
   # members: a leader went on before its invariants had heard what it had applied.
-  foreach(run IN ITEMS members:8 s7_random:1 s7_random:11 s7_random:14 s_removal_not_agreed:1)
+  foreach(run IN ITEMS members:8 partition_random:1 partition_random:11 partition_random:14 membership_uncommitted_removal:1)
     string(REPLACE ":" ";" parts ${run})
     list(GET parts 0 scenario)
     list(GET parts 1 seed)

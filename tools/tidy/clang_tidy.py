@@ -37,7 +37,8 @@ BATCH_BYTES = 800_000
 SHALLOW = ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=5000")
 # These files are checked alone: two entry points cannot share a batch, and beside a replaced
 # operator new the static analyzer reports leaks in every use of a gmock matcher.
-ALONE = re.compile(r"^int main\(|LLVMFuzzerTestOneInput|^void\* operator new", re.MULTILINE)
+ALONE = re.compile(r"^int main\(|LLVMFuzzerTestOneInput|^void\* operator new|"
+                   r"allocation_count_test\.h", re.MULTILINE)
 LINKAGE_FLAGS = ("-fPIC", "-fPIE")
 RECORD_HEAD = "# Files that passed, with a hash of their content. Run clang_tidy.py --record.\n"
 INCLUDE = re.compile(r'^#include "(.*)"', re.MULTILINE)

@@ -10,6 +10,7 @@
 #include "sim/planted_bugs.h"
 #include "sim/runner.h"
 #include "sim/scenario.h"
+#include "sim/scenario_aliases.h"
 
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
@@ -46,7 +47,7 @@ bool is_random(const sim::Scenario& scenario) {
 base::Result<std::vector<sim::Scenario>> load_scenarios(const std::string& wanted) {
   std::vector<sim::Scenario> scenarios;
   for (const auto& [name, text] : sim::builtin_scenarios()) {
-    if (wanted == "all" || wanted == "random" || wanted == name) {
+    if (wanted == "all" || wanted == "random" || sim::resolve_scenario_alias(wanted) == name) {
       OSTRAKA_ASSIGN(sim::Scenario scenario, sim::parse_scenario(name, text));
       if (wanted != "random" || is_random(scenario)) {
         scenarios.push_back(std::move(scenario));
@@ -453,7 +454,7 @@ class SimCommand final : public Command {
         "  ostraka sim --scenario all --seed 1\n"
         "  ostraka sim --scenario storm --seed 100 --runs 200 --jobs 2\n"
         "  ostraka sim --scenario storm --plant-each\n"
-        "  ostraka sim --scenario s1_old_term --plant raft:commit_any_term --trace run.html\n"
+        "  ostraka sim --scenario raft_old_term_commit --plant raft:commit_any_term --trace run.html\n"
         "  ostraka sim --placement --nodes 100 --shards 10000 --zones 3 --lose 2\n"
         "Exit codes: 0 everything held (with --plant-each: every planted bug was caught), 1 a "
         "violation, "
