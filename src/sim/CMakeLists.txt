@@ -191,138 +191,138 @@ ostraka_module(
   SOURCES
     client.cc
     engines.cc
-    faults.cc
-    internal/append_workload.cc
-    internal/backup_workload.cc
-    internal/bank_workload.cc
-    internal/bulk_workload.cc
-    internal/cart_workload.cc
-    internal/chain_workload.cc
-    internal/compound_faults.cc
-    internal/database_moves.cc
-    internal/element_workload.cc
-    internal/expiry_workload.cc
-    internal/fault_pairs.cc
-    internal/flood_workload.cc
-    internal/lesson_record.cc
-    internal/lesson_stage.cc
-    internal/log_damage.cc
-    internal/moment_workload.cc
-    internal/past_workload.cc
-    internal/pipeline_workload.cc
-    internal/group_workload.cc
-    internal/queue_workload.cc
-    internal/race_workload.cc
-    internal/recorded_workload.cc
-    internal/rival_workload.cc
-    internal/rotten_engine.cc
-    internal/scripted_workload.cc
-    internal/session_workload.cc
-    internal/shard_faults.cc
-    internal/spread_workload.cc
-    internal/topologies.cc
-    internal/node_settings.cc
-    internal/select_workload.cc
-    internal/swarm/convergence.cc
-    internal/swarm/draw.cc
-    internal/swarm/member_operator.cc
-    internal/swarm/random_operator.cc
-    internal/twin_workload.cc
-    internal/walk_workload.cc
+    faults/faults.cc
+    workloads/txn/append_workload.cc
+    workloads/txn/backup_workload.cc
+    workloads/txn/bank_workload.cc
+    workloads/bulk_workload.cc
+    workloads/cart_workload.cc
+    workloads/txn/sequential_write_workload.cc
+    faults/compound_faults.cc
+    faults/resharding.cc
+    workloads/list_set_workload.cc
+    workloads/expiry_workload.cc
+    faults/fault_pairs.cc
+    workloads/overload_workload.cc
+    lessons/lesson_record.cc
+    lessons/lesson_cluster.cc
+    faults/log_damage.cc
+    workloads/txn/timestamp_workload.cc
+    workloads/txn/historical_read_workload.cc
+    workloads/pipeline_workload.cc
+    workloads/consumer_group_workload.cc
+    workloads/queue_workload.cc
+    workloads/last_writer_workload.cc
+    workloads/recorded_workload.cc
+    workloads/txn/lock_conflict_workload.cc
+    faults/corrupting_engine.cc
+    workloads/scripted_workload.cc
+    workloads/session_workload.cc
+    faults/shard_faults.cc
+    workloads/txn/cross_shard_workload.cc
+    faults/topologies.cc
+    node_settings.cc
+    workloads/select_workload.cc
+    swarm/convergence.cc
+    swarm/draw.cc
+    swarm/member_operator.cc
+    swarm/random_operator.cc
+    workloads/txn/atomic_pair_workload.cc
+    workloads/scan_workload.cc
     machine.cc
-    message_control.cc
-    planted_bugs.cc
-    observer.cc
+    schedule/message_control.cc
+    faults/planted_bugs.cc
+    invariants/protocol_observer.cc
     operator.cc
-    order_watch.cc
-    pieces.cc
-    recording.cc
+    invariants/controller_term_check.cc
+    shard_view.cc
+    lessons/recording.cc
     runner.cc
     scenario.cc
     scenario_aliases.cc
-    schedule.cc
-    shard_lesson.cc
-    shard_watch.cc
-    step.cc
-    transaction_lesson.cc
-    workload.cc
+    schedule/schedule.cc
+    lessons/shard_lesson.cc
+    invariants/shard_range_check.cc
+    schedule/step.cc
+    lessons/transaction_lesson.cc
+    workloads/workload.cc
     world.cc
   HEADERS
     client.h
     engines.h
-    faults.h
+    faults/faults.h
     machine.h
-    message_control.h
-    planted_bugs.h
-    observer.h
+    schedule/message_control.h
+    faults/planted_bugs.h
+    invariants/protocol_observer.h
     operator.h
-    order_watch.h
-    pieces.h
-    recording.h
+    invariants/controller_term_check.h
+    shard_view.h
+    lessons/recording.h
     runner.h
     scenario.h
     scenario_aliases.h
-    schedule.h
-    shard_lesson.h
-    shard_watch.h
-    step.h
-    transaction_lesson.h
-    workload.h
+    schedule/schedule.h
+    lessons/shard_lesson.h
+    invariants/shard_range_check.h
+    schedule/step.h
+    lessons/transaction_lesson.h
+    workloads/workload.h
     world.h
   INTERNAL_HEADERS
-    internal/append_workload.h
-    internal/backup_workload.h
-    internal/bank_workload.h
-    internal/bulk_workload.h
-    internal/cart_workload.h
-    internal/chain_workload.h
-    internal/client_workload.h
-    internal/compound_faults.h
-    internal/database_moves.h
-    internal/element_workload.h
-    internal/expiry_workload.h
-    internal/fault_pairs.h
-    internal/flood_workload.h
-    internal/key_ledger.h
-    internal/lesson_record.h
-    internal/lesson_stage.h
-    internal/log_damage.h
-    internal/moment_workload.h
-    internal/past_workload.h
-    internal/pipeline_workload.h
-    internal/group_workload.h
-    internal/queue_workload.h
-    internal/race_workload.h
-    internal/recorded_workload.h
-    internal/rival_workload.h
-    internal/rotten_engine.h
-    internal/scripted_workload.h
-    internal/session_workload.h
-    internal/shard_faults.h
-    internal/spread_workload.h
-    internal/topologies.h
-    internal/node_settings.h
-    internal/select_workload.h
-    internal/swarm/convergence.h
-    internal/swarm/draw.h
-    internal/swarm/member_operator.h
-    internal/swarm/random_operator.h
-    internal/twin_workload.h
-    internal/walk_workload.h
+    workloads/txn/append_workload.h
+    workloads/txn/backup_workload.h
+    workloads/txn/bank_workload.h
+    workloads/bulk_workload.h
+    workloads/cart_workload.h
+    workloads/txn/sequential_write_workload.h
+    workloads/client_workload.h
+    faults/compound_faults.h
+    faults/resharding.h
+    workloads/list_set_workload.h
+    workloads/expiry_workload.h
+    faults/fault_pairs.h
+    workloads/overload_workload.h
+    workloads/key_ledger.h
+    lessons/lesson_record.h
+    lessons/lesson_cluster.h
+    faults/log_damage.h
+    workloads/txn/timestamp_workload.h
+    workloads/txn/historical_read_workload.h
+    workloads/pipeline_workload.h
+    workloads/consumer_group_workload.h
+    workloads/queue_workload.h
+    workloads/last_writer_workload.h
+    workloads/recorded_workload.h
+    workloads/txn/lock_conflict_workload.h
+    faults/corrupting_engine.h
+    workloads/scripted_workload.h
+    workloads/session_workload.h
+    faults/shard_faults.h
+    workloads/txn/cross_shard_workload.h
+    faults/topologies.h
+    node_settings.h
+    workloads/select_workload.h
+    swarm/convergence.h
+    swarm/draw.h
+    swarm/member_operator.h
+    swarm/random_operator.h
+    workloads/txn/atomic_pair_workload.h
+    workloads/scan_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
        protocol/appointed
        leaderless versioned cluster
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS
-    message_control_test.cc
-    recording_test.cc
+    schedule/message_control_test.cc
+    lessons/recording_test.cc
     scenario_aliases_test.cc
-    schedule_test.cc
-    shard_lesson_test.cc
-    shard_watch_test.cc
-    step_test.cc
-    transaction_lesson_test.cc
+    schedule/schedule_test.cc
+    lessons/shard_lesson_test.cc
+    invariants/shard_range_check_test.cc
+    schedule/step_test.cc
+    lessons/transaction_lesson_test.cc
   TEST_DEPS lab/testing
   FUZZ scenario_fuzz.cc)
 target_sources(ostraka_sim PRIVATE ${generated} ${generated_pages})

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "engine_memory/engine_memory.h"
 #include "script/lua_interpreter.h"
-#include "sim/internal/rotten_engine.h"
+#include "sim/faults/corrupting_engine.h"
 
 #include <utility>
 

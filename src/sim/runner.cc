@@ -1,15 +1,15 @@
 #include "sim/runner.h"
 
 #include "sim/engines.h"
-#include "sim/faults.h"
-#include "sim/internal/database_moves.h"
-#include "sim/internal/fault_pairs.h"
-#include "sim/internal/swarm/convergence.h"
-#include "sim/internal/swarm/draw.h"
-#include "sim/internal/swarm/random_operator.h"
-#include "sim/internal/topologies.h"
-#include "sim/planted_bugs.h"
-#include "sim/schedule.h"
+#include "sim/faults/fault_pairs.h"
+#include "sim/faults/faults.h"
+#include "sim/faults/planted_bugs.h"
+#include "sim/faults/resharding.h"
+#include "sim/faults/topologies.h"
+#include "sim/schedule/schedule.h"
+#include "sim/swarm/convergence.h"
+#include "sim/swarm/draw.h"
+#include "sim/swarm/random_operator.h"
 
 #include <algorithm>
 #include <memory>

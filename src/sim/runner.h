@@ -3,7 +3,7 @@
 
 #include "base/planted_bug.h"
 #include "base/result.h"
-#include "sim/recording.h"
+#include "sim/lessons/recording.h"
 #include "sim/scenario.h"
 #include "sim/world.h"
 

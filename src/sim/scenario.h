@@ -42,8 +42,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "protocol/core/engine_probe.h"
-#include "sim/step.h"
-#include "sim/workload.h"
+#include "sim/schedule/step.h"
+#include "sim/workloads/workload.h"
 #include "sim/world.h"
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "sim/engines.h"
-#include "sim/internal/node_settings.h"
+#include "sim/node_settings.h"
 #include "sim/operator.h"
 
 #include <algorithm>

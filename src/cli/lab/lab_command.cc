@@ -11,8 +11,8 @@
 #include "lab/web/static_site.h"
 #include "net/network.h"
 #include "net/reactor.h"
-#include "sim/shard_lesson.h"
-#include "sim/transaction_lesson.h"
+#include "sim/lessons/shard_lesson.h"
+#include "sim/lessons/transaction_lesson.h"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,0 +1,137 @@
+#include "sim/faults/shard_faults.h"
+
+#include "codec/position.h"
+#include "sim/operator.h"
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+
+namespace ostraka::sim::internal {
+namespace {
+
+constexpr std::size_t kShardsMax = 12;  // random splits end there
+constexpr int kAgreed = 200;
+
+std::uint32_t number_of(const std::string& word) {
+  std::uint32_t number = 0;
+  std::from_chars(word.data(), word.data() + word.size(), number);
+  return number;
+}
+
+void split(World& world, model::ShardId shard, const std::string& at, bool slots) {
+  world.mark("split_asked");
+  world.operator_desk().insist("shard/split",
+                               R"({"shard":)" + std::to_string(shard.value()) + R"(,"at":)" +
+                                   (slots ? at : '"' + at + '"') + "}",
+                               [](const Operator::Answer&) {});
+}
+
+// At a place that it has, if one of some that are drawn is such.
+void split_inside(World& world, model::ShardId shard, const model::ShardBounds& bounds) {
+  constexpr int kDraws = 20;
+  const bool slots = bounds.partition == model::Partition::slots;
+  for (int draw = 0; draw < kDraws; ++draw) {
+    const auto number = static_cast<std::uint32_t>(world.prng().below(slots ? 16'384 : 10));
+    const std::string at = (slots ? "" : "register") + std::to_string(number);
+    const std::string position = slots ? codec::slot_begin(number) : at;
+    if (bounds.holds(position) && position != bounds.lower) {
+      split(world, shard, at, slots);
+      return;
+    }
+  }
+}
+
+// With the one behind it; refused when there is none.
+void merge(World& world, model::ShardId shard) {
+  world.operator_desk().insist("shard/merge", R"({"shard":)" + std::to_string(shard.value()) + "}",
+                               [&world](const Operator::Answer& answer) {
+                                 if (answer.status == kAgreed) {
+                                   world.mark("merge_asked");
+                                 }
+                               });
+}
+
+void hand(World& world, model::ShardId shard, const std::string& to) {
+  const std::string leading = world.pieces().leader(shard);
+  const auto heir = std::ranges::find(world.names(), to);
+  if (!leading.empty() && leading != to && heir != world.names().end()) {
+    const auto id = static_cast<std::uint32_t>(heir - world.names().begin() + 1);
+    world.machine(leading).node()->store()->find(shard)->transfer_leadership(
+        model::NodeId(id), [](const base::Status&) {});
+  }
+}
+
+void drain(World& world, const std::string& name, bool drains) {
+  world.mark(drains ? "drained" : "undrained");
+  world.operator_desk().insist(
+      "node/change", R"({"name":")" + name + R"(","draining":)" + (drains ? "true}" : "false}"),
+      [](const Operator::Answer&) {});
+}
+
+}  // namespace
+
+bool is_shard_fault(const std::string& word) {
+  return word == "split" || word == "merge" || word == "hand" || word == "drain" ||
+         word == "undrain";
+}
+
+base::Status order(World& world, const std::vector<std::string>& words) {
+  const bool drains = words[0] == "drain" || words[0] == "undrain";
+  const std::size_t size = drains ? 2 : (words[0] == "hand" ? 4 : 3);
+  if (words.size() != size) {
+    return base::fail(base::ErrorCode::invalid_argument, "'" + words[0] + "' of what?");
+  }
+  if (drains) {
+    drain(world, words[1], words[0] == "drain");
+    return {};
+  }
+  const std::uint32_t database = number_of(words[1]);
+  const model::ShardId shard = world.pieces().shard_at(database, words[2]);
+  if (shard.is_none() && !world.pieces().shards_of(database).empty()) {
+    return {};  // a shard has just given it away, and its child has not been seen yet
+  }
+  if (shard.is_none()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "no shard has '" + words[2] + "' of database " + words[1]);
+  }
+  if (words[0] == "hand") {
+    hand(world, shard, words[3]);
+  } else if (words[0] == "merge") {
+    merge(world, shard);
+  } else {
+    const model::ShardBounds& bounds = world.pieces().watch().held().at(shard);
+    split(world, shard, words[2], bounds.partition == model::Partition::slots);
+  }
+  return {};
+}
+
+void strike_shards(World& world, const std::string& kind) {
+  base::Prng& prng = world.prng();
+  const std::string& node = world.names()[prng.below(world.names().size())];
+  if (kind == "shard_drain") {
+    drain(world, node, true);
+    world.scheduler().schedule(world.now() + base::Duration::milliseconds(prng.between(500, 6000)),
+                               sim_ports::OwnerId{}, [&world, node] { drain(world, node, false); });
+    return;
+  }
+  const auto& held = world.pieces().watch().held();
+  if (held.empty()) {
+    return;
+  }
+  const auto [shard, bounds] = *std::next(held.begin(), static_cast<long>(prng.below(held.size())));
+  if (kind == "shard_hand") {
+    hand(world, shard, node);
+  } else if (kind == "shard_merge") {
+    merge(world, shard);
+  } else if (held.size() < kShardsMax && kind == "shard_split_inside") {
+    split_inside(world, shard, bounds);
+  } else if (held.size() < kShardsMax) {
+    const bool slots = bounds.partition == model::Partition::slots;
+    const std::string at =
+        slots ? std::to_string(prng.below(16'384)) : "register" + std::to_string(prng.below(10));
+    split(world, shard, at, slots);
+  }
+}
+
+}  // namespace ostraka::sim::internal

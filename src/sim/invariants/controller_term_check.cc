@@ -1,0 +1,46 @@
+#include "sim/invariants/controller_term_check.h"
+
+#include "sim/world.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace ostraka::sim {
+
+OrderWatch::OnEnd OrderWatch::on_step(const cluster::ArrivedStep& step) {
+  for (const std::string& name : world_.names()) {
+    node::Node* node = world_.machine(name).node();
+    if (node == nullptr || node->store() != step.store) {
+      continue;
+    }
+    world_.mark("order_arrived");
+    const std::string done =
+        fmt::format("I-G5: {} carried out an order for shard {}", name, step.shard.value());
+    // The term as the protocol has it, not as the node says.
+    const protocol::Protocol* home = world_.observer().protocol(node->id());
+    if (home != nullptr && !step.controller.is_none() && step.controller < home->status().term) {
+      return must_be_refused(
+          fmt::format("{} of the controller of term {}, and knew of term {}", done,
+                      step.controller.value(), home->status().term.value()),
+          "old_order_refused");
+    }
+    if (step.judged_by != 0 && step.judged_by != step.members) {
+      return must_be_refused(done + " that was meant for other members",
+                             "order_for_others_refused");
+    }
+  }
+  return [](const base::Status&) {};
+}
+
+OrderWatch::OnEnd OrderWatch::must_be_refused(std::string violation, const char* mark) {
+  return [this, what = std::move(violation), mark](const base::Status& end) {
+    if (end.has_value()) {
+      world_.fail("invariant: " + what);
+    } else if (end.error().code == base::ErrorCode::stale_epoch) {
+      world_.mark(mark);
+    }
+  };
+}
+
+}  // namespace ostraka::sim

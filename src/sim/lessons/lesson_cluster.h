@@ -1,0 +1,61 @@
+// Where real nodes play a page of the laboratory: their world, its record, and what the visitor
+// does to it.
+//
+// Threads: one. Ownership: the record outlives it.
+#pragma once
+
+#include "base/result.h"
+#include "lab/core/declaration.h"
+#include "lab/core/world.h"
+#include "sim/lessons/lesson_record.h"
+#include "sim/world.h"
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+namespace ostraka::sim::internal {
+
+[[nodiscard]] inline base::Instant at_ms(std::int64_t ms) {
+  return base::Instant{} + base::Duration::milliseconds(ms);
+}
+
+// Real nodes: nothing makes them one by one.
+[[nodiscard]] lab::Setup cast_of_nodes(std::uint32_t count);
+// Refuses the common parameters that real nodes cannot follow.
+[[nodiscard]] base::Status validate_for_nodes(const lab::Parameters& parameters);
+
+class LessonStage {
+ public:
+  // Of `nodes` the seed and the delays are those of the run.
+  LessonStage(const lab::Parameters& parameters, lab::WorldOptions run, const WorldOptions& nodes,
+              lab::Record& record);
+
+  void start_nodes();
+  void at(base::Instant time, std::function<void()> then);
+  void schedule_interventions();
+  void crash(const std::string& name);
+  [[nodiscard]] bool goes_on() const;
+  // The picture ends here.
+  void end();
+  // An output at the end, named as the property; none without a complaint.
+  void tell_verdict(const char* property, const std::string& complaint);
+
+  const lab::WorldOptions options;
+  World world;
+  LessonRecord told;
+
+ private:
+  bool interfere(const lab::CrashProcess& what);
+  bool interfere(const lab::RestartProcess& what);
+  bool interfere(const lab::PauseProcess& what);
+  bool interfere(const lab::Partition& what);
+  static bool interfere(const lab::DropMessage&) { return false; }
+  static bool interfere(const lab::DelayMessage&) { return false; }
+  static bool interfere(const lab::DuplicateMessage&) { return false; }
+
+  lab::Record& record_;
+  const base::Instant time_limit_;
+};
+
+}  // namespace ostraka::sim::internal

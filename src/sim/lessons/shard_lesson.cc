@@ -1,0 +1,226 @@
+#include "sim/lessons/shard_lesson.h"
+
+#include "sim/faults/faults.h"
+#include "sim/lessons/lesson_cluster.h"
+#include "sim/workloads/workload.h"
+#include "sim/world.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace ostraka::sim {
+namespace {
+
+using base::Duration;
+using base::Instant;
+using internal::at_ms;
+using lab::EventKind;
+
+constexpr std::uint32_t kNodes = 3;  // and n4, which has nothing at first
+constexpr std::uint32_t kDatabase = 17;
+constexpr Duration kPlotStep = Duration::milliseconds(100);
+
+class Lesson {
+ public:
+  Lesson(const lab::Parameters& parameters, lab::WorldOptions options, lab::Record& record)
+      : parameters_(parameters),
+        record_(record),
+        stage_(parameters, std::move(options), world_options(), record) {}
+
+  void play() {
+    stage_.start_nodes();
+    world_.create_keyspaces(
+        {{.name = "orders", .database = kDatabase, .partition = "range", .parameters = {}}});
+    load_ = *make_workload(world_, "registers",
+                           {{"clients", parameters_.text("clients")},
+                            {"keys", "9"},
+                            {"think_ms", parameters_.text("think")},
+                            {"database", std::to_string(kDatabase)}});
+    schedule();
+    load_->start();
+    watch();
+    // The clients' writes go on all the time, and are not what this lesson is about.
+    for (lab::RecordMessage& message : record_.messages) {
+      message.is_routine = message.kind == "append";
+    }
+    judge();
+    record_.plots = {std::move(copies_), std::move(writes_)};
+  }
+
+ private:
+  [[nodiscard]] sim::WorldOptions world_options() const {
+    sim::WorldOptions options;
+    options.nodes = kNodes;
+    options.spares = 1;
+    options.dead_after = Duration::milliseconds(parameters_["dead_after"]);
+    return options;
+  }
+
+  void schedule() {
+    for (const lab::Operation& input : stage_.options.setup.inputs) {
+      stage_.at(input.at, [this, input] {
+        std::vector<std::string> words{input.kind};
+        for (const auto& [name, value] : input.fields) {
+          words.push_back(value.render());
+        }
+        const bool of_node = input.fields.empty();
+        if (of_node) {
+          words.push_back(input.process);
+        }
+        stage_.told.tell(input.process, EventKind::input, input.kind,
+                         fmt::format("the operator: {}", fmt::join(words, " ")));
+        static_cast<void>(carry_out(world_, words));
+      });
+    }
+    stage_.schedule_interventions();
+  }
+
+  void watch() {
+    Instant next = world_.now();
+    std::uint64_t before = 0;
+    while (stage_.goes_on()) {
+      world_.run_for(Duration::milliseconds(1));
+      stage_.told.look();
+      if (world_.now() >= next) {
+        next = next + kPlotStep;
+        plot(load_->writes_ok() - std::exchange(before, load_->writes_ok()));
+      }
+    }
+    stage_.end();
+  }
+
+  void plot(std::uint64_t writes) {
+    const double seconds = static_cast<double>(world_.now().as_nanoseconds()) / 1e9;
+    if (copies_.series.empty()) {
+      for (const std::string& name : world_.names()) {
+        copies_.series.push_back({.name = name, .points = {}});
+      }
+      writes_.series.push_back({.name = "writes", .points = {}});
+    }
+    for (std::size_t i = 0; i < world_.names().size(); ++i) {
+      node::Node* node = world_.machine(world_.names()[i]).node();
+      const bool serves = node != nullptr && node->store() != nullptr;
+      const std::size_t open = serves ? node->store()->shards().size() : 0;
+      copies_.series[i].points.emplace_back(
+          seconds, static_cast<double>(std::max<std::size_t>(open, 1) - 1));
+    }
+    writes_.series.front().points.emplace_back(seconds, static_cast<double>(writes));
+  }
+
+  // What is read at the end, and whether all is at rest, is no part of the picture.
+  void judge() {
+    const std::string open = world_.pieces().unsettled(/*at_rest=*/false);
+    world_.observer().listen(nullptr);
+    std::string wrong;
+    if (!world_.violation()) {
+      world_.end_faults();
+      load_->stop();
+      world_.run_for(Duration::seconds(6));
+      load_->read_final_state();
+      world_.run_for(Duration::seconds(6));
+      wrong = load_->judge();
+    }
+    stage_.tell_verdict("one_holder", world_.violation().value_or(std::string()));
+    stage_.tell_verdict("linearizable", wrong.substr(0, wrong.find('\n')));
+    stage_.tell_verdict("whole", open);
+  }
+
+  const lab::Parameters& parameters_;
+  lab::Record& record_;
+  internal::LessonStage stage_;
+  World& world_ = stage_.world;
+  std::unique_ptr<Workload> load_;
+  lab::Plot copies_{.name = "copies",
+                    .title = "Copies of shards on each node",
+                    .x_label = "seconds",
+                    .y_label = "copies"};
+  lab::Plot writes_{.name = "writes",
+                    .title = "Acknowledged writes in a tenth of a second",
+                    .x_label = "seconds",
+                    .y_label = "writes"};
+};
+
+void play(const lab::Parameters& parameters, lab::WorldOptions options, lab::Record& record) {
+  Lesson(parameters, std::move(options), record).play();
+}
+
+void check(const lab::RunContext& /*context*/, const lab::Record& record, lab::Judge& judge) {
+  for (const char* property : {"one_holder", "linearizable"}) {
+    for (const lab::RecordEvent* event : lab::outputs_of(record, property)) {
+      judge.violated(property, {event->id}, event->text);
+    }
+  }
+  const auto open = lab::outputs_of(record, "whole");
+  judge.eventually("whole", open.empty(), {},
+                   open.empty() ? "every shard has its three copies" : open.front()->text);
+}
+
+lab::Operation ask(std::int64_t ms, const char* node, const char* what, lab::Fields fields = {}) {
+  return {.at = at_ms(ms), .process = node, .kind = what, .fields = std::move(fields)};
+}
+
+lab::Operation split(std::int64_t ms) {
+  return ask(ms, "n1", "split", {{"database", kDatabase}, {"at", "register5"}});
+}
+
+lab::Declaration declare() {
+  constexpr std::string_view kSource = "design/0009-shards.md";
+  return {
+      .name = "shards",
+      .title = "Shards that split and move",
+      .family = "the whole database",
+      .summary = "Real nodes cut a keyspace in two and move its copies, while clients write",
+      .assumptions = {"Four whole nodes of the product run in its simulator: n1 to n3 begin with a "
+                      "copy of the only shard, n4 has none.",
+                      "Nodes crash and come back with their disks; links break, and are whole "
+                      "again."},
+      .steps = {{"The directory names the new shard, before there is one", kSource},
+                {"An entry of the parent's log gives the upper part away; both parts lie where the "
+                 "shard lay, and nothing is copied",
+                 kSource},
+                {"Who still asks the parent for a key that it gave away is refused, and asks the "
+                 "right one",
+                 kSource},
+                {"To move a copy, its new place gets all data first, and does not vote", kSource},
+                {"New copy in and old copy out are one change of the voters", kSource},
+                {"Who is not in the group any more deletes its copy", kSource}},
+      .parameters = {{"clients", 1, 20, 3, "", "clients that read and write nine keys"},
+                     {"think", 1, 2000, 200, "ms",
+                      "that a client waits at most between operations"},
+                     {"dead_after", 1000, 60'000, 60'000, "ms",
+                      "silence after which a node's copies are made good elsewhere"}},
+      .defaults = {{"delay_min", "0"}, {"delay_max", "1"}, {"time_limit", "10000"}},
+      .properties = {{"one_holder", lab::PropertyKind::safety,
+                      "No two shards hold one key, and every invariant of replication holds"},
+                     {"linearizable", lab::PropertyKind::safety,
+                      "Each read gives the newest acknowledged value, across splits and moves"},
+                     {"whole", lab::PropertyKind::liveness,
+                      "Every shard has three copies at the end, and nobody else has one"}},
+      .scenarios = {{.name = "split_and_move",
+                     .title = "The shard is cut in two; then n1 is drained, and n4 gets its copies",
+                     .inputs = {split(2000), ask(3500, "n1", "drain")}},
+                    {.name = "lost_node",
+                     .title = "n2 dies and is given up: n4 takes its place in both shards",
+                     .set = {{"dead_after", "1500"}, {"time_limit", "12000"}},
+                     .inputs = {split(2000)},
+                     .interventions = {"crash n2 at 3000ms"}}},
+      .validate = internal::validate_for_nodes,
+      .make = [](const lab::RunContext&) { return internal::cast_of_nodes(kNodes + 1); },
+      .check = check,
+  };
+}
+
+}  // namespace
+
+const lab::Entry& shard_lesson() {
+  static const lab::Declaration kDeclaration = declare();
+  static const lab::Entry kEntry{
+      .declaration = &kDeclaration, .page = shard_lesson_page(), .play = play};
+  return kEntry;
+}
+
+}  // namespace ostraka::sim

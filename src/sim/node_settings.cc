@@ -1,0 +1,66 @@
+#include "sim/node_settings.h"
+
+namespace ostraka::sim::internal {
+
+using base::Duration;
+
+protocol::Settings protocol_settings(const WorldOptions& options) {
+  protocol::Settings settings;
+  if (options.max_message_bytes != 0) {
+    settings.max_message_bytes = options.max_message_bytes;
+  }
+  if (options.max_epoch_entries != 0) {
+    settings.max_epoch_entries = options.max_epoch_entries;
+  }
+  return settings;
+}
+
+node::Options node_settings(const WorldOptions& world) {
+  node::Options options;
+  options.store.protocol = protocol_settings(world);
+  options.raise_version_after = world.raises_version ? std::optional(Duration{}) : std::nullopt;
+  if (world.session_expiry > Duration{}) {
+    options.store.sessions.expiry_ms = world.session_expiry.as_milliseconds();
+  }
+  if (!world.fences_clocks) {
+    options.store.clock_offset_max = {};
+  }
+  if (world.dead_after > Duration{}) {
+    options.dead_after = world.dead_after;
+  }
+  if (world.resend_after > Duration{}) {
+    options.router.resend_after = world.resend_after;
+  }
+  if (world.bug == base::PlantedBug::replica_log_time_follows_step) {
+    options.store.replica.log_time_step_max = Duration::seconds(1'000'000);
+  }
+  options.consistency.interval = world.verify_every;
+  options.wal.segment_bytes = 256U << 10;
+  options.wal.initial_segment_bytes = 64U << 10;
+  options.store.checkpoint_log_bytes = 256U << 10;
+  options.store.checkpoint_age = Duration::seconds(5);
+  options.store.log_keep_entries = 64;
+  options.store.log_history_bytes = 0;  // who is away needs snapshots
+  options.store.log_keep_bytes = 128U << 10;
+  options.store.snapshot_chunk_bytes = 16U << 10;
+  options.leaderless.checkpoint_age = Duration::seconds(5);
+  options.leaderless.grace = Duration::seconds(11);
+  options.leaderless.actor_age = Duration::seconds(30);
+  if (world.small_knobs) {
+    options.leaderless.cache_bytes = 2U << 10;
+    options.leaderless.checkpoint_bytes = 8U << 10;
+    options.wal.segment_bytes = 16U << 10;
+    options.wal.initial_segment_bytes = 16U << 10;
+    options.wal.max_batch_bytes = 4U << 10;
+    options.store.checkpoint_log_bytes = 8U << 10;
+    options.store.checkpoint_age = Duration::milliseconds(500);
+    options.store.log_keep_entries = 8;
+    options.store.log_keep_bytes = 4U << 10;
+    options.store.snapshot_chunk_bytes = 4U << 10;
+    options.state.write_behind_bytes = 512;
+    options.state.cache_bytes = 4U << 10;
+  }
+  return options;
+}
+
+}  // namespace ostraka::sim::internal

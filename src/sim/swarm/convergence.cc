@@ -1,0 +1,218 @@
+#include "sim/swarm/convergence.h"
+
+#include "model/replication_descriptor.h"
+#include "sim/client.h"
+#include "sim/operator.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::sim::internal {
+namespace {
+
+using base::Duration;
+
+// MemberOperator::stop() has ended the last drain by then.
+constexpr Duration kConvergenceMin = Duration::seconds(13);
+constexpr Duration kConvergenceMax = Duration::seconds(150);
+constexpr int kProbeAttempts = 3;
+
+const model::Directory& directory_at(World& world, const std::string& name) {
+  return world.machine(name).node()->router()->map().directory();
+}
+
+// Two failures that the product reports, and for which the manual names a command.
+void resolve_lost_shard(World& world, const nlohmann::json& shard) {
+  const model::ShardId id(shard["id"].get<std::uint64_t>());
+  const auto holders = shard["copies"].get<std::vector<std::string>>();
+  std::size_t removed = 0;
+  bool has_empty = false;
+  for (const std::string& name : holders) {
+    if (name.starts_with("node ")) {  // only members have names
+      ++removed;
+    } else if (node::Node* node = world.machine(name).node(); node != nullptr) {
+      has_empty = has_empty || node->store()->find(id) == nullptr;
+    }
+  }
+  if (removed != 0 && removed < holders.size() && (has_empty || 2 * removed >= holders.size())) {
+    // It was split off as one voter was removed and another lagged, or was created on nodes whose
+    // death was not noticed yet. No write may be lost.
+    send_command(world, "recover_lost", "shard/recover",
+                 fmt::format(R"({{"shards":[{}],"recover":true,"force":true}})", id.value()));
+  } else if (removed == holders.size() && shard["keyspace"].dump().contains("scratch")) {
+    // Its only replica was created on such a node.
+    send_command(world, "drop", "keyspace/drop",
+                 fmt::format(R"({{"name":{}}})", shard["keyspace"].dump()));
+  }
+}
+
+// As `ostraka shard list` shows them to the operator.
+std::string unfinished_operations(World& world, bool is_late) {
+  const auto answer = std::make_shared<std::optional<Operator::Answer>>();
+  world.operator_desk().ask(world.leader(), "shards", {},
+                            [answer](const Operator::Answer& given) { *answer = given; });
+  while (!answer->has_value() && !world.violation()) {
+    world.run_for(Duration::milliseconds(10));
+  }
+  const std::string body = answer->value_or(Operator::Answer()).body;
+  const auto list = nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
+  if (!list.contains("shards")) {
+    return "the shards cannot be listed: " + body;
+  }
+  for (const nlohmann::json& shard : list["shards"]) {
+    if (is_late && shard["leader"].is_null()) {
+      resolve_lost_shard(world, shard);
+    }
+  }
+  for (const nlohmann::json& shard : list["shards"]) {
+    if (shard["leader"].is_null() || !shard["doing"].get<std::string>().empty()) {
+      return "a shard has no leader, or an operation has not ended: " + shard.dump();
+    }
+  }
+  return {};
+}
+
+std::uint32_t voters_wanted(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
+  const auto most = static_cast<std::uint32_t>(std::min<std::size_t>(keyspace.replicas, nodes));
+  return !model::descriptor_of(keyspace.replication).needs_majority || most % 2 == 1 ? most
+                                                                                     : most - 1;
+}
+
+std::string misplaced_replicas(World& world, const model::Directory& directory) {
+  world.pieces().allow_voter_changes();
+  for (const model::KeyspaceRecord& keyspace : directory.keyspaces) {
+    if (keyspace.phase != model::CutPhase::serving) {
+      return fmt::format("database {} is still being resharded", keyspace.database);
+    }
+    if (model::descriptor_of(keyspace.replication).has_shards) {
+      world.pieces().expect(keyspace.database, voters_wanted(keyspace, world.present().size()));
+    }
+  }
+  for (const std::string& name : world.present()) {
+    if (world.machine(name).is_spoiled()) {
+      return name + " has not repaired its damaged data";
+    }
+    for (const model::ShardId shard : world.machine(name).node()->store()->shards()) {
+      const auto record = std::ranges::find(directory.shards, shard, &model::ShardRecord::id);
+      if (shard != model::kHomeShard && (record == directory.shards.end() || record->merged)) {
+        return fmt::format("{} keeps a replica of the former shard {}", name, shard.value());
+      }
+    }
+  }
+  return world.pieces().unsettled(/*at_rest=*/false);
+}
+
+std::string obstacle(World& world, MemberOperator& members, bool is_late) {
+  std::string found = members.reconcile();
+  if (found.empty()) {
+    found = unfinished_operations(world, is_late);
+  }
+  if (found.empty()) {
+    found = members.reconcile();  // time has passed
+  }
+  return found.empty() ? misplaced_replicas(world, directory_at(world, world.leader())) : found;
+}
+
+// One key in each range that the operator's splits can make; together they meet most slot ranges.
+std::vector<std::string> probe_keys(const std::string& node) {
+  std::vector<std::string> keys{"!" + node};
+  for (int digit = 0; digit < 10; ++digit) {
+    keys.push_back(fmt::format("counter{}!{}", digit, node));
+    keys.push_back(fmt::format("register{}!{}", digit, node));
+  }
+  return keys;
+}
+
+// One client's pipeline of writes and reads.
+struct Probe {
+  std::string where;
+  std::unique_ptr<Client> client;
+  bool has_shards = true;
+  std::string failure = {};
+
+  void send(const std::string& node) {
+    failure.clear();
+    const std::vector<std::string> keys = probe_keys(node);
+    for (const std::string& key : keys) {
+      expect({"SET", key, node}, "OK");
+    }
+    for (const std::string& key : keys) {
+      expect({"GET", key}, node);
+    }
+    if (has_shards) {
+      expect({"DBSIZE"}, std::nullopt);  // asks every shard
+    }
+  }
+
+  void expect(const std::vector<std::string>& command, const std::optional<std::string>& wanted) {
+    client->send(command, [this, command, wanted](const Reply& reply) {
+      if (failure.empty() &&
+          (reply.outcome != Outcome::ok || reply.text != wanted.value_or(reply.text))) {
+        failure = fmt::format("{} {} gives '{}'", fmt::join(command, " "), where, reply.text);
+      }
+    });
+  }
+};
+
+// The first failure of the last attempt; empty when an attempt succeeds.
+std::string run_probe(World& world, Probe& probe, const std::string& node) {
+  for (int attempt = 0; attempt < kProbeAttempts; ++attempt) {
+    probe.send(node);
+    while (probe.client->in_flight() != 0 && !world.violation()) {
+      world.run_for(Duration::milliseconds(10));
+    }
+    if (probe.failure.empty()) {
+      break;
+    }
+  }
+  return probe.failure;
+}
+
+}  // namespace
+
+void await_convergence(World& world, MemberOperator& members) {
+  const base::Instant limit = world.now() + kConvergenceMax;
+  world.run_for(kConvergenceMin);
+  while (!world.violation()) {
+    const std::string found = obstacle(world, members, world.now() >= limit - kConvergenceMax / 2);
+    if (found.empty()) {
+      return;
+    }
+    if (world.now() >= limit) {
+      world.fail("I-L3: long after all faults had ended, " + found + world.pieces().picture());
+    }
+    world.run_for(Duration::milliseconds(500));
+  }
+}
+
+void probe_all_keys(World& world) {
+  if (world.violation()) {
+    return;
+  }
+  const std::vector<std::string> nodes = world.present();
+  std::map<std::uint32_t, bool> has_shards{{0, true}};  // by database
+  for (const model::KeyspaceRecord& keyspace : directory_at(world, nodes.front()).keyspaces) {
+    has_shards[keyspace.database] = model::descriptor_of(keyspace.replication).has_shards;
+  }
+  for (const std::string& node : nodes) {
+    for (const auto& [database, is_sharded] : has_shards) {
+      Probe probe{.where = fmt::format("in database {} at {}", database, node),
+                  .client = std::make_unique<Client>(world, "probe", world.prng().next()),
+                  .has_shards = is_sharded};
+      probe.client->prefer(node);
+      probe.client->use_database(database);
+      if (const std::string failure = run_probe(world, probe, node); !failure.empty()) {
+        world.fail("I-L3: at the quiet end " + failure);
+      }
+    }
+  }
+}
+
+}  // namespace ostraka::sim::internal

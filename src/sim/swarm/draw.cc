@@ -1,0 +1,172 @@
+#include "sim/swarm/draw.h"
+
+#include "base/prng.h"
+#include "sim/engines.h"
+
+#include <fmt/format.h>
+
+#include <initializer_list>
+#include <iterator>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ostraka::sim::internal {
+namespace {
+
+constexpr int kFirstDatabase = 17;
+constexpr int kRunMs = 20'000;
+
+class Draw {
+ public:
+  explicit Draw(std::uint64_t seed) : prng_(seed ^ 0x737761726d) {}
+
+  std::string scenario(const protocol::EngineProbe* demanded) {
+    const protocol::EngineProbe* drawn =
+        prng_.chance(1, 2) ? &default_engine() : engines()[prng_.below(engines().size())].probe;
+    line("engine {}", (demanded != nullptr ? demanded : drawn)->name);
+    cluster();
+    const std::int64_t keyspaces = prng_.between(1, 3);
+    for (int i = 0; i < keyspaces; ++i) {
+      keyspace(kFirstDatabase + i);
+    }
+    workloads();
+    faults();
+    admin_commands();
+    line("run {}", kRunMs);
+    return std::move(text_);
+  }
+
+ private:
+  void cluster() {
+    const int voters = one_of({3, 3, 5});
+    const int spares = voters == 3 ? one_of({0, 1, 2}) : 0;
+    nodes_ = voters + spares;
+    line("nodes {}\nspares {}\njoiners {}", voters, spares, one_of({0, 1, 2}));
+    latency_ms_ = one_of({0, 0, 0, 5, 40, 150});
+    line("network link_latency_ms={}", latency_ms_);
+    const int dead_after_ms = one_of({4'000, 10'000, 300'000});
+    line("options dead_after_ms={} verify_every_ms={}", dead_after_ms, one_of({0, 4'000}));
+    loses_data_ = prng_.chance(1, 3);
+  }
+
+  // The other kinds may acknowledge a write that one node has alone: with them, the permanent loss
+  // of a node may rightly lose data.
+  void keyspace(int database) {
+    const std::int64_t kind = loses_data_ ? 0 : prng_.between(0, 6);
+    const std::string start = fmt::format("keyspace k{0} {0}", database);
+    if (kind >= 5) {
+      const int quorum = one_of({1, 2});
+      line("{0} ring replicas=3 read_quorum={1} write_quorum={1}", start, quorum);
+      line("workload carts clients={} keys=3 database={} think_ms=300", nodes_, database);
+      return;
+    }
+    databases_.push_back(database);
+    std::string partition(one_of<std::string_view>(
+        {"range split_at=register3,register6", "range", "slots shards=3"}));
+    partition += prng_.chance(1, 3) ? " pipeline_order=per-key" : "";
+    if (kind == 4) {
+      line("{} {} replication=chain replicas=3", start, partition);
+    } else if (kind == 3) {
+      const auto mode = one_of<std::string_view>({"protection", "availability"});
+      line("{} {} replication=primary-backup mode={} replicas={}", start, partition, mode,
+           one_of({2, 3}));
+    } else {
+      const int most = nodes_ >= 5 ? 5 : 3;
+      line("{} {} replicas={}", start, partition, one_of({loses_data_ ? most : 1, 3, 3, most}));
+    }
+    single_key_workload(database);
+  }
+
+  void single_key_workload(int database) {
+    const std::string_view workload = one_of<std::string_view>(
+        {"registers clients=3 keys=10 think_ms=200", "registers clients=3 keys=10 think_ms=200",
+         "counters clients=2 keys=6 think_ms=200 scripts_percent=20",
+         "lists clients=2 keys=3 think_ms=200", "pipelines clients=1 gap_ms=150"});
+    line("workload {} database={}", workload, database);
+  }
+
+  void workloads() {
+    single_key_workload(0);
+    if (!databases_.empty() && prng_.chance(1, 3)) {
+      line("workload selects database={}", databases_.front());
+    }
+    // After an outage of more than 15 s, shards that keep history may refuse the first transaction
+    // with TRYAGAIN, because the times of their last entries are too far apart.
+    const bool backs_up = !databases_.empty() && latency_ms_ <= 40 && prng_.chance(1, 2);
+    if (backs_up) {
+      line("workload backups clients=2 keys=7 think_ms=400 clocks_differ=1 databases={}",
+           fmt::join(databases_, ","));
+    }
+    databases_.push_back(0);
+    // A transaction takes several round trips. Over long links conflicts let too few commit for the
+    // workloads' demand of progress.
+    if (latency_ms_ <= 40 && prng_.chance(2, 3)) {
+      line("workload {} clients=2 keys=8 think_ms=400 clocks_differ={:d} databases={}",
+           one_of<std::string_view>({"bank", "appends"}), backs_up, fmt::join(databases_, ","));
+    }
+  }
+
+  void faults() {
+    const std::vector<std::string_view> kinds = some_of(
+        {"crash", "bounce", "power", "power_all", "pause", "cut", "isolate", "one_way", "reset",
+         "firewall", "slow_disk", "full_disk", "full_disk", "fail_sync", "clock_rate"},
+        one_of({0U, 20U, 20U, 50U}));
+    if (!kinds.empty()) {
+      line("random 1000 {} every {} {}", kRunMs, one_of({600, 1500, 3000}), fmt::join(kinds, ","));
+    }
+  }
+
+  void admin_commands() {
+    std::vector<std::string_view> kinds =
+        some_of({"split", "split",  "merge", "merge",   "move",    "transfer", "pin",
+                 "unpin", "drain",  "label", "join",    "remove",  "promote",  "leader",
+                 "alter", "create", "drop",  "reshard", "recover", "verify"},
+                one_of({30U, 50U, 80U}));
+    if (loses_data_) {
+      const auto loss = one_of<std::string_view>({"lose", "spoil"});
+      kinds.insert(kinds.end(), {loss, one_of<std::string_view>({"lose", "spoil"}), "join"});
+    }
+    if (kinds.empty()) {
+      kinds = {"split", "merge"};
+    }
+    line("operator 1000 {} every {} {}", kRunMs, one_of({300, 800, 2000}), fmt::join(kinds, ","));
+  }
+
+  template <typename Value>
+  Value one_of(std::initializer_list<Value> values) {
+    return *(values.begin() + prng_.below(values.size()));
+  }
+
+  std::vector<std::string_view> some_of(std::initializer_list<std::string_view> all,
+                                        std::uint64_t percent) {
+    std::vector<std::string_view> chosen;
+    for (const std::string_view each : all) {
+      if (prng_.chance(percent, 100)) {
+        chosen.push_back(each);
+      }
+    }
+    return chosen;
+  }
+
+  template <typename... Arguments>
+  void line(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
+    fmt::format_to(std::back_inserter(text_), format, std::forward<Arguments>(arguments)...);
+    text_ += '\n';
+  }
+
+  base::Prng prng_;
+  std::string text_;
+  int nodes_ = 0;  // at the start
+  int latency_ms_ = 0;
+  bool loses_data_ = false;     // of whole nodes: they die for good, or their files are damaged
+  std::vector<int> databases_;  // that take part in transactions
+};
+
+}  // namespace
+
+std::string draw_swarm(std::uint64_t seed, const protocol::EngineProbe* engine) {
+  return Draw(seed).scenario(engine);
+}
+
+}  // namespace ostraka::sim::internal

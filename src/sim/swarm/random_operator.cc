@@ -1,0 +1,202 @@
+#include "sim/swarm/random_operator.h"
+
+#include "codec/position.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <vector>
+
+namespace ostraka::sim::internal {
+namespace {
+
+using base::Duration;
+
+constexpr std::array<std::string_view, 7> kShardCommands{"split", "merge", "move",  "transfer",
+                                                         "pin",   "unpin", "verify"};
+constexpr std::size_t kShardRecordsMax = 16;  // more would only make the run slower
+// Keyspaces that are created and dropped get this database number or the next; no client uses them.
+constexpr std::uint64_t kScratchDatabase = 30;
+
+}  // namespace
+
+RandomOperator::RandomOperator(World& world)
+    : world_(world),
+      prng_(world.prng().next()),
+      members_(world),
+      commands_{
+          {"join", [this] { members_.join(); }},
+          {"promote", [this] { members_.promote(); }},
+          {"remove", [this] { members_.remove(); }},
+          {"lose", [this] { members_.lose(); }},
+          {"spoil", [this] { members_.spoil(); }},
+          {"drain", [this] { members_.drain(); }},
+          {"leader", [this] { members_.transfer_leader(); }},
+          {"label", [this] { label(); }},
+          {"alter", [this] { alter(); }},
+          {"create", [this] { create(); }},
+          {"drop", [this] { drop(); }},
+          {"reshard", [this] { reshard(); }},
+          // Only the search for lost shards: a recovery may discard acknowledged writes by design.
+          {"recover", [this] { send_command(world_, "recover", "shard/recover", "{}"); }},
+      } {}
+
+base::Status RandomOperator::start(const RandomFaults& plan) {
+  for (const std::string& command : plan.kinds) {
+    if (!commands_.contains(command) &&
+        std::ranges::find(kShardCommands, command) == kShardCommands.end()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "the operator has no command '" + command + "'");
+    }
+    loses_data_ = loses_data_ || command == "lose" || command == "spoil";
+  }
+  plan_ = plan;
+  world_.pieces().allow_voter_changes();
+  schedule_burst(std::max(world_.now(), base::Instant{} + plan.from));
+  return {};
+}
+
+void RandomOperator::stop() {
+  stopped_ = true;
+  members_.stop();
+}
+
+void RandomOperator::schedule_burst(base::Instant after) {
+  const std::int64_t mean = plan_.every.as_milliseconds();
+  const base::Instant at = after + Duration::milliseconds(prng_.between(mean / 4, mean * 7 / 4));
+  if (at <= base::Instant{} + plan_.until) {
+    world_.scheduler().schedule(at, sim_ports::OwnerId{}, [this] {
+      burst();
+      schedule_burst(world_.now());
+    });
+  }
+}
+
+void RandomOperator::burst() {
+  if (node::Node* node = world_.machine(any_node()).node();
+      node != nullptr && node->router() != nullptr) {
+    directory_ = node->router()->map().directory();
+  }
+  std::vector<model::ShardRecord> shards = directory_.shards;
+  std::erase_if(shards, [](const auto& shard) { return shard.merged || shard.expected; });
+  const std::size_t left = prng_.below(std::max<std::size_t>(shards.size(), 1));
+  base::Instant at = world_.now();
+  for (std::int64_t count = prng_.between(1, 4); count > 0; --count) {
+    const std::string command = plan_.kinds[prng_.below(plan_.kinds.size())];
+    std::function<void()> send;
+    if (const auto found = commands_.find(command); found != commands_.end()) {
+      send = found->second;
+    } else if (!shards.empty()) {
+      const std::size_t target = std::min(left + prng_.below(2), shards.size() - 1);
+      send = [this, command, shard = shards[target]] { on_shard(command, shard); };
+    }
+    world_.scheduler().schedule(at, sim_ports::OwnerId{}, [this, send] {
+      if (send && !stopped_) {
+        send();
+      }
+    });
+    at = at + Duration::microseconds(prng_.between(0, prng_.chance(1, 2) ? 5'000 : 300'000));
+  }
+}
+
+std::string RandomOperator::any_node() {
+  const std::vector<std::string> names = world_.present();
+  return names[prng_.below(names.size())];
+}
+
+std::string RandomOperator::any_holder(const model::ShardRecord& shard) {
+  return shard.holders.empty()
+             ? any_node()
+             : world_.machine(shard.holders[prng_.below(shard.holders.size())].node).name();
+}
+
+void RandomOperator::on_shard(const std::string& command, const model::ShardRecord& shard) {
+  const std::uint64_t id = shard.id.value();
+  if (command == "split") {
+    split(shard);
+  } else if (command == "move" || (command == "pin" && prng_.chance(1, 2))) {
+    move(shard, command == "pin");
+  } else if (command == "transfer" || command == "pin") {
+    send_command(world_, command, "shard/transfer",
+                 fmt::format(R"({{"shard":{},"to":"{}","pin":{}}})", id, any_holder(shard),
+                             command == "pin"));
+  } else {
+    send_command(world_, command, "shard/" + command, fmt::format(R"({{"shard":{}}})", id));
+  }
+}
+
+// Between the keys of the workloads, at a place inside the shard if a few draws find one.
+void RandomOperator::split(const model::ShardRecord& shard) {
+  constexpr int kDraws = 20;
+  const bool by_slots = shard.bounds.partition == model::Partition::slots;
+  for (int draw = 0; draw < kDraws && directory_.shards.size() < kShardRecordsMax; ++draw) {
+    const auto number = static_cast<std::uint32_t>(prng_.below(by_slots ? 16'384 : 10));
+    const std::string key = (prng_.chance(1, 4) ? "counter" : "register") + std::to_string(number);
+    const std::string position = by_slots ? codec::slot_begin(number) : key;
+    if (shard.bounds.holds(position) && position != shard.bounds.lower) {
+      send_command(world_, "split", "shard/split",
+                   fmt::format(R"({{"shard":{},"at":"{}"}})", shard.id.value(),
+                               by_slots ? std::to_string(number) : key));
+      return;
+    }
+  }
+}
+
+void RandomOperator::move(const model::ShardRecord& shard, bool pins) {
+  const std::string from = any_holder(shard);
+  send_command(world_, pins ? "pin" : "move", "shard/move",
+               fmt::format(R"({{"shard":{},"from":"{}","to":"{}","pin":{}}})", shard.id.value(),
+                           from, any_node(), pins));
+}
+
+void RandomOperator::alter() {
+  if (directory_.keyspaces.empty()) {
+    return;
+  }
+  const model::KeyspaceRecord& keyspace =
+      directory_.keyspaces[prng_.below(directory_.keyspaces.size())];
+  const bool by_consensus = keyspace.replication.kind == model::ReplicationKind::consensus;
+  const std::int64_t replicas =
+      by_consensus ? 1 + (2 * prng_.between(loses_data_ ? 1 : 0, 2)) : prng_.between(2, 4);
+  const std::array<std::string, 4> changes{fmt::format(R"("replicas":{})", replicas),
+                                           fmt::format(R"("replicas":{})", replicas),
+                                           R"("spread":["zone"])", R"("prefer_leader":"zone=a")"};
+  send_command(
+      world_, "alter", "keyspace/alter",
+      fmt::format(R"({{"name":"{}",{}}})", keyspace.name, changes.at(prng_.below(changes.size()))));
+}
+
+void RandomOperator::create() {
+  const std::array<std::string_view, 4> kinds{
+      R"("partition":"range")", R"("partition":"slots","shards":2)",
+      R"("partition":"range","replication":"chain")", R"("replication":"leaderless")"};
+  const std::string_view kind = kinds.at(prng_.below(loses_data_ ? 2 : kinds.size()));
+  send_command(world_, "create", "keyspace/create",
+               fmt::format(R"({{"name":"scratch{0}","database":{0},{1}}})",
+                           kScratchDatabase + prng_.below(2), kind));
+}
+
+void RandomOperator::drop() {
+  send_command(world_, "drop", "keyspace/drop",
+               fmt::format(R"({{"name":"scratch{}"}})", kScratchDatabase + prng_.below(2)));
+}
+
+// Database 0 moves into shards of its own, or back into the home shard.
+void RandomOperator::reshard() {
+  const std::array<std::string_view, 3> partitions{
+      R"("whole")", R"("range","split_at":["register3","register6"])", R"("slots","shards":2)"};
+  send_command(world_, "reshard", "keyspace/alter",
+               fmt::format(R"({{"name":"0","partition":{}}})",
+                           partitions.at(prng_.below(partitions.size()))));
+}
+
+void RandomOperator::label() {
+  const std::string node = any_node();
+  send_command(world_, "label", "node/change",
+               fmt::format(R"({{"name":"{}","labels":{{"zone":"{}"}}}})", node,
+                           static_cast<char>('a' + prng_.below(3))));
+}
+
+}  // namespace ostraka::sim::internal

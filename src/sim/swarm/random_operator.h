@@ -1,0 +1,58 @@
+// A simulated operator who sends admin commands through the nodes' HTTP API, at random times and
+// without waiting for earlier ones. Many are refused; none may do harm.
+//
+// Commands come in bursts on one shard and its right neighbour, because conflicts need two
+// operations on the same keys within a few milliseconds.
+//
+// Threads: one. Ownership: the world outlives it.
+#pragma once
+
+#include "base/prng.h"
+#include "base/result.h"
+#include "model/directory.h"
+#include "sim/scenario.h"
+#include "sim/swarm/member_operator.h"
+#include "sim/world.h"
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+
+namespace ostraka::sim::internal {
+
+class RandomOperator {
+ public:
+  explicit RandomOperator(World& world);
+
+  // Error: invalid_argument for an unknown command.
+  [[nodiscard]] base::Status start(const RandomFaults& plan);
+  void stop();
+  [[nodiscard]] MemberOperator& members() { return members_; }
+
+ private:
+  void schedule_burst(base::Instant after);
+  void burst();
+  void on_shard(const std::string& command, const model::ShardRecord& shard);
+  void split(const model::ShardRecord& shard);
+  void move(const model::ShardRecord& shard, bool pins);
+  void alter();
+  void create();
+  void drop();
+  void reshard();
+  void label();
+  [[nodiscard]] std::string any_node();
+  [[nodiscard]] std::string any_holder(const model::ShardRecord& shard);
+
+  World& world_;
+  base::Prng prng_;
+  MemberOperator members_;
+  // Those that name no shard.
+  std::map<std::string, std::function<void()>> commands_;
+  RandomFaults plan_;
+  model::Directory directory_;  // as some node had it at the last burst
+  bool loses_data_ = false;
+  bool stopped_ = false;
+};
+
+}  // namespace ostraka::sim::internal

@@ -1,0 +1,61 @@
+// Streams whose entries groups of consumers share, through all nodes. What a consumer was given is
+// its own until it has acknowledged it, whatever becomes of the answer: so every entry is given to
+// one consumer, and nothing is missing.
+#pragma once
+
+#include "sim/workloads/client_workload.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace ostraka::sim::internal {
+
+struct GroupOptions {
+  std::uint32_t streams = 3;
+  std::uint32_t consumers = 3;  // of each
+  std::int64_t think_ms_max = 60;
+  std::int64_t timeout_ms = 500;
+};
+
+class GroupWorkload final : public ClientWorkload {
+ public:
+  GroupWorkload(World& world, GroupOptions options);
+  void start() override;
+  void read_final_state() override;
+  [[nodiscard]] std::string judge() override;
+
+ private:
+  struct Consumer {
+    std::string name;
+    std::unique_ptr<Client> client;
+    bool in_doubt = false;  // it may have been given something that it does not know
+  };
+  struct Stream {
+    std::string key;
+    std::unique_ptr<Client> producer;
+    std::vector<Consumer> consumers;
+    std::uint64_t added = 0;
+    std::set<std::uint64_t> acknowledged;        // to the producer
+    std::map<std::uint64_t, std::string> given;  // who got what
+    std::vector<std::uint64_t> entries;          // at the end
+  };
+
+  void create(Stream& stream);
+  void add(Stream& stream);
+  void take(Stream& stream, Consumer& consumer);
+  void acknowledge(Stream& stream, Consumer& consumer, const std::string& id);
+  void on_given(Stream& stream, const std::string& consumer, std::uint64_t entry);
+  void read_rest(Stream& stream, const std::string& consumer, const std::string& place);
+  void judge_stream(const Stream& stream);
+  void blame(const Stream& stream, const std::string& what);
+
+  GroupOptions options_;
+  std::vector<std::unique_ptr<Stream>> streams_;
+  std::string verdict_;
+};
+
+}  // namespace ostraka::sim::internal

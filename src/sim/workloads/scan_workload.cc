@@ -1,0 +1,202 @@
+#include "sim/workloads/scan_workload.h"
+
+#include "codec/position.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <set>
+#include <utility>
+
+namespace ostraka::sim::internal {
+
+WalkWorkload::WalkWorkload(World& world, WalkOptions options)
+    : ClientWorkload(world, "walk"), options_(options), lanes_(options.clients) {
+  for (std::size_t i = 0; i < lanes_.size(); ++i) {
+    Lane& lane = lanes_[i];
+    const std::string name = key_of_its_own(std::to_string(i + 1));
+    lane.writer = std::make_unique<Client>(world, name + "w", prng_.next());
+    lane.reader = std::make_unique<Client>(world, name + "r", prng_.next());
+    lane.writer->use_database(options_.database);
+    lane.reader->use_database(options_.database);
+    lane.reader->prefer(fmt::format("n{}", i + 1));
+  }
+}
+
+void WalkWorkload::start() {
+  for (std::size_t i = 0; i < lanes_.size(); ++i) {
+    next(i);
+  }
+}
+
+void WalkWorkload::send(Client& client, const std::vector<std::string>& command,
+                        Client::OnReply then) {
+  ++open_;
+  client.send(command, [this, go = std::move(then)](const Reply& reply) mutable {
+    --open_;
+    go(reply);
+  });
+}
+
+void WalkWorkload::ask(std::size_t at, const std::vector<std::string>& command,
+                       Client::OnReply then) {
+  send(*lanes_[at].reader, command, [this, at, go = std::move(then)](const Reply& reply) mutable {
+    if (reply.outcome == Outcome::ok) {
+      go(reply);
+    } else if (reply.text.starts_with("ERR")) {  // no fault excuses that, as of a cursor
+      world_.fail(fmt::format("walks: n{} answered '{}'", at + 1, reply.text));
+    } else {
+      next(at);
+    }
+  });
+}
+
+void WalkWorkload::next(std::size_t at) {
+  after_thinking(*lanes_[at].writer, options_.think_ms_max, [this, at] {
+    if (options_.flush_one_in != 0 && prng_.chance(1, options_.flush_one_in)) {
+      flush(at);
+    } else {
+      write(at);
+    }
+  });
+}
+
+void WalkWorkload::write(std::size_t at) {
+  // Between the keys of `registers`, where scenarios cut.
+  const std::string key = fmt::format("register{}.{}", prng_.below(options_.keys),
+                                      key_of_its_own(std::to_string(at + 1)));
+  const KeyLedger::Time began = ledger_.begin_write(key);
+  send(*lanes_[at].writer, {"INCR", key}, [this, at, key, began](const Reply& reply) {
+    ledger_.end_write(key, began, reply.outcome);
+    if (reply.outcome != Outcome::ok) {
+      next(at);
+      return;
+    }
+    ++ok_;
+    read(at, key, reply.text, began);
+  });
+}
+
+void WalkWorkload::flush(std::size_t at) {
+  begin(lanes_[at], "FLUSHDB");
+  const KeyLedger::Time began = ledger_.begin_flush();
+  send(*lanes_[at].writer, {"FLUSHDB"}, [this, at, began](const Reply& reply) {
+    ledger_.end_flush(began, reply.outcome);
+    if (reply.outcome == Outcome::ok) {
+      end(at, {});  // those who look next judge it
+    } else {
+      next(at);
+    }
+  });
+}
+
+void WalkWorkload::read(std::size_t at, const std::string& key, const std::string& count,
+                        KeyLedger::Time written) {
+  lanes_[at].reader->send({"READONLY", "0"}, [](const Reply&) {});  // it may be a new connection
+  ask(at, {"GET", key}, [this, at, key, count, written](const Reply& reply) {
+    if (ledger_.is_kept_since(written) &&
+        (reply.type == '_' || std::stoll(reply.text) < std::stoll(count))) {
+      world_.fail(fmt::format("walks: {} was counted up to {}, and then n{} gave '{}'", key, count,
+                              at + 1, reply.text));
+    }
+    look(at);
+  });
+}
+
+void WalkWorkload::look(std::size_t at) {
+  constexpr std::array kCommands{"SCAN", "KEYS", "DBSIZE", "RANDOMKEY"};
+  Lane& lane = lanes_[at];
+  begin(lane, kCommands[prng_.below(kCommands.size())]);
+  lane.before = ledger_.begin_look();
+  lane.given.clear();
+  if (lane.command == "SCAN") {
+    scan(at, "0");
+  } else if (lane.command == "KEYS") {
+    ask(at, {"KEYS", "*"}, [this, at](const Reply& reply) {
+      lanes_[at].given = reply.items;
+      end(at, judge_walk(lanes_[at]));
+    });
+  } else if (lane.command == "DBSIZE") {
+    ask(at, {"DBSIZE"},
+        [this, at](const Reply& reply) { end(at, judge_count(lanes_[at], reply)); });
+  } else {
+    ask(at, {"RANDOMKEY"},
+        [this, at](const Reply& reply) { end(at, judge_drawn(lanes_[at], reply)); });
+  }
+}
+
+void WalkWorkload::scan(std::size_t at, const std::string& cursor) {
+  ask(at, {"SCAN", cursor, "COUNT", "8"}, [this, at](const Reply& page) {
+    Lane& lane = lanes_[at];
+    const std::string& behind = page.items.at(0);
+    lane.given.insert(lane.given.end(), page.items.begin() + 1, page.items.end());
+    if (behind == "0") {
+      end(at, judge_walk(lane));
+    } else {
+      scan(at, behind);
+    }
+  });
+}
+
+void WalkWorkload::begin(Lane& lane, std::string command) {
+  lane.command = std::move(command);
+  lane.shards = world_.pieces().shards_of(options_.database).size();
+}
+
+void WalkWorkload::end(std::size_t at, const std::string& wrong) {
+  const Lane& lane = lanes_[at];
+  if (!wrong.empty()) {
+    world_.fail(fmt::format("walks: {} at n{} {}", lane.command, at + 1, wrong));
+  }
+  world_.mark(lane.command);
+  if (world_.pieces().is_moving(options_.database)) {
+    world_.mark(lane.command + "_in_move");
+  }
+  if (lane.shards != 0 && world_.pieces().shards_of(options_.database).size() > lane.shards) {
+    world_.mark(lane.command + "_in_split");
+  }
+  next(at);
+}
+
+std::string WalkWorkload::judge_walk(const Lane& lane) {
+  std::set<std::string> missing = ledger_.certain(lane.before);
+  const std::set<std::string> possible = ledger_.possible(lane.before);
+  const model::Partition partition = world_.pieces().partition_of(options_.database);
+  std::string last;
+  for (const std::string& key : lane.given) {
+    if (!possible.contains(key)) {
+      return "gave " + key + ", which was not there";
+    }
+    // A cursor lies behind the last key given, wherever shards end: so none comes twice.
+    std::string position;
+    codec::append_position(position, partition, key);
+    if (position <= last) {
+      return "gave " + key + " again, or out of order";
+    }
+    last = std::move(position);
+    missing.erase(key);
+  }
+  return missing.empty() ? std::string() : "left out " + *missing.begin();
+}
+
+std::string WalkWorkload::judge_count(const Lane& lane, const Reply& reply) const {
+  const std::size_t least = ledger_.certain(lane.before).size();
+  const std::size_t most = ledger_.possible(lane.before).size();
+  const std::size_t count = std::stoull(reply.text);
+  return count >= least && count <= most
+             ? std::string()
+             : fmt::format("counted {} keys, and there were {} to {}", count, least, most);
+}
+
+std::string WalkWorkload::judge_drawn(const Lane& lane, const Reply& reply) const {
+  if (reply.type == '_') {
+    const std::set<std::string> there = ledger_.certain(lane.before);
+    return there.empty() ? std::string() : "found no key, and there was " + *there.begin();
+  }
+  return ledger_.possible(lane.before).contains(reply.text)
+             ? std::string()
+             : "gave " + reply.text + ", which was not there";
+}
+
+}  // namespace ostraka::sim::internal

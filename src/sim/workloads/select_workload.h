@@ -1,0 +1,34 @@
+// Clients that send SELECT and a write in one pipeline on a new connection, without waiting for the
+// reply to SELECT, as client libraries do. Whatever SELECT answers, the write must never reach
+// database 0.
+//
+// Threads: one. Ownership: the world outlives it.
+#pragma once
+
+#include "sim/workloads/client_workload.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::sim::internal {
+
+class SelectWorkload final : public ClientWorkload {
+ public:
+  SelectWorkload(World& world, std::uint32_t database);
+
+  void start() override;
+  void read_final_state() override;
+  [[nodiscard]] std::string judge() override { return {}; }  // the final read judges
+
+ private:
+  void next(Client& client);
+  void write(Client& client);
+
+  std::uint32_t database_;
+  std::vector<std::unique_ptr<Client>> clients_;  // one for each node
+};
+
+}  // namespace ostraka::sim::internal

@@ -1,0 +1,36 @@
+// ChainWorkload whose readers take backups: they send the requests of `ostraka backup create`, and
+// find the keys among the rows. A backup must be consistent, and must survive every fault and admin
+// command once its timestamp is fixed.
+//
+// Threads: one.
+#pragma once
+
+#include "base/bytes.h"
+#include "sim/workloads/txn/sequential_write_workload.h"
+
+#include <cstddef>
+#include <string>
+
+namespace ostraka::sim::internal {
+
+class BackupWorkload final : public ChainWorkload {
+ public:
+  using ChainWorkload::ChainWorkload;
+
+ private:
+  struct Backup {
+    Look look;
+    std::size_t database = 0;  // index into the options' databases
+    std::string position = {};
+    std::string cursor = {};
+    std::string last_key = {};  // of the database's records so far
+  };
+
+  void fix(std::size_t at) override;
+  void read_page(std::size_t at, Backup backup);
+  // Returns whether the backup is complete.
+  [[nodiscard]] bool add_page(Backup& backup, base::ByteView page);
+  [[nodiscard]] std::string keyspace_id(std::size_t database) const;
+};
+
+}  // namespace ostraka::sim::internal

@@ -1,0 +1,147 @@
+#include "sim/workloads/txn/lock_conflict_workload.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace ostraka::sim::internal {
+namespace {
+
+// About a round of the log: a claim can come and go between two commands that are both under way.
+constexpr std::int64_t kRivalGapUsMax = 1500;
+
+}  // namespace
+
+RivalWorkload::RivalWorkload(World& world, SpreadOptions options, std::uint32_t depth,
+                             std::uint32_t flush_one_in)
+    : SpreadWorkload(world, "own", std::move(options)),
+      depth_(depth),
+      flush_one_in_(flush_one_in),
+      owners_(options_.clients + 1) {}
+
+RivalWorkload::Key RivalWorkload::key_of(std::size_t owner, std::size_t place) const {
+  return key_at(place, fmt::format(".{}.{}", owner + 1, owners_[owner].generation));
+}
+
+void RivalWorkload::act(std::size_t at) {
+  if (at % 2 == 1) {
+    claim(at);
+    return;
+  }
+  owners_[at].open = depth_;
+  trickle(at, depth_);
+}
+
+void RivalWorkload::claim(std::size_t at) {
+  const std::size_t place = prng_.below(options_.keys);
+  const Key one = key_of(at - 1, place);
+  const Key other = key_of(at - 1, other_than(place));
+  exec(at, {{one.database, {"APPEND", one.name, ""}}, {other.database, {"APPEND", other.name, ""}}},
+       [this, at](const Reply& reply) {
+         count_write(reply);
+         next(at);
+       });
+}
+
+void RivalWorkload::trickle(std::size_t at, std::uint32_t left) {
+  if (!is_connected(at)) {
+    end_commands(at, left);
+    return;
+  }
+  send_one(at);
+  if (left > 1) {
+    const auto gap =
+        base::Duration::microseconds(prng_.chance(1, 2) ? 0 : prng_.between(0, kRivalGapUsMax));
+    client(at).executor().run_at(world_.now() + gap, [this, at, left] { trickle(at, left - 1); });
+  }
+}
+
+void RivalWorkload::send_one(std::size_t at) {
+  const std::size_t place = prng_.below(options_.keys);
+  const Key one = key_of(at, place);
+  const Key other = key_of(at, other_than(place));
+  const std::string value = std::to_string(++values_) + ",";
+  const auto step = [&value](const char* name, const Key& key) {
+    Command command{key.database, {name, key.name}};
+    if (command.words.front() != "GET") {
+      command.words.push_back(value);
+    }
+    return command;
+  };
+  const auto judged_as = [this, at](std::vector<Command> steps) {
+    return [this, at, all = std::move(steps)](const Reply& reply) { on_reply(at, all, reply); };
+  };
+  const std::uint64_t drawn = prng_.below(16);
+  if (flush_one_in_ != 0 && prng_.chance(1, flush_one_in_)) {
+    const Command flush{one.database, {"FLUSHDB"}};
+    ask(at, flush, judged_as({flush}));
+  } else if (drawn < 13) {
+    const Command plain = step(drawn < 8 ? "APPEND" : (drawn < 12 ? "GET" : "SET"), one);
+    ask(at, plain, judged_as({plain}));
+  } else if (drawn == 13) {
+    get_all(at, {one, other}, judged_as({step("GET", one), step("GET", other)}));
+  } else if (drawn == 14 && one.database == other.database) {
+    ask(at, {one.database, {"MSET", one.name, value, other.name, value}},
+        judged_as({step("SET", one), step("SET", other)}));
+  } else {
+    const std::vector<Command> steps{step("APPEND", one), step("GET", other), step("SET", other)};
+    exec(at, steps, judged_as(steps));
+  }
+}
+
+void RivalWorkload::on_reply(std::size_t at, const std::vector<Command>& steps,
+                             const Reply& reply) {
+  Owner& owner = owners_[at];
+  owner.is_in_doubt = owner.is_in_doubt || reply.outcome == Outcome::unknown;
+  if (reply.outcome == Outcome::ok && !owner.is_in_doubt) {
+    for (std::size_t i = 0; i < steps.size(); ++i) {
+      follow(owner, steps[i], reply.parts.empty() ? reply : reply.parts.at(i));
+    }
+  }
+  end_commands(at, 1);
+}
+
+void RivalWorkload::follow(Owner& owner, const Command& step, const Reply& answer) {
+  const std::string& name = step.words.front();
+  if (name == "FLUSHDB") {
+    owner.values.clear();
+    return;
+  }
+  std::string& value = owner.values[step.words[1]];
+  std::string expected = value;
+  if (name == "SET") {
+    value = step.words[2];
+    expected = "OK";
+  } else if (name == "APPEND") {
+    value += step.words[2];
+    expected = std::to_string(value.size());
+  }
+  if (answer.text != expected) {
+    world_.fail(fmt::format("pipeline: {} gave '{}', and in the order of its connection '{}'",
+                            fmt::join(step.words, " "), answer.text, expected));
+  }
+}
+
+void RivalWorkload::end_commands(std::size_t at, std::uint32_t count) {
+  Owner& owner = owners_[at];
+  owner.open -= count;
+  if (owner.open > 0) {
+    return;
+  }
+  if (owner.is_in_doubt) {
+    owner = {.generation = owner.generation + 1, .values = {}};
+  }
+  next(at);
+}
+
+void RivalWorkload::read_all(std::size_t at) {
+  for (std::size_t owner = 0; owner < options_.clients; owner += 2) {
+    for (std::size_t place = 0; place < options_.keys; ++place) {
+      const Key key = key_of(owner, place);
+      const Command get{key.database, {"GET", key.name}};
+      ask(at, get, [this, owner, get](const Reply& reply) { follow(owners_[owner], get, reply); });
+    }
+  }
+}
+
+}  // namespace ostraka::sim::internal

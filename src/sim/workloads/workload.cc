@@ -1,0 +1,334 @@
+#include "sim/workloads/workload.h"
+
+#include "sim/workloads/bulk_workload.h"
+#include "sim/workloads/cart_workload.h"
+#include "sim/workloads/consumer_group_workload.h"
+#include "sim/workloads/expiry_workload.h"
+#include "sim/workloads/last_writer_workload.h"
+#include "sim/workloads/list_set_workload.h"
+#include "sim/workloads/overload_workload.h"
+#include "sim/workloads/pipeline_workload.h"
+#include "sim/workloads/queue_workload.h"
+#include "sim/workloads/recorded_workload.h"
+#include "sim/workloads/scan_workload.h"
+#include "sim/workloads/scripted_workload.h"
+#include "sim/workloads/select_workload.h"
+#include "sim/workloads/session_workload.h"
+#include "sim/workloads/txn/append_workload.h"
+#include "sim/workloads/txn/atomic_pair_workload.h"
+#include "sim/workloads/txn/backup_workload.h"
+#include "sim/workloads/txn/bank_workload.h"
+#include "sim/workloads/txn/historical_read_workload.h"
+#include "sim/workloads/txn/lock_conflict_workload.h"
+#include "sim/workloads/txn/sequential_write_workload.h"
+#include "sim/workloads/txn/timestamp_workload.h"
+
+#include <algorithm>
+#include <charconv>
+#include <sstream>
+
+namespace ostraka::sim {
+
+std::int64_t take_number(Parameters& parameters, const std::string& name, std::int64_t otherwise) {
+  const auto found = parameters.find(name);
+  if (found == parameters.end()) {
+    return otherwise;
+  }
+  std::int64_t number = 0;
+  const std::string& text = found->second;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size() || number < 0) {
+    return otherwise;  // stays in the list and is reported as not understood
+  }
+  parameters.erase(found);
+  return number;
+}
+
+namespace {
+
+std::uint32_t take_count(Parameters& parameters, const std::string& name, std::uint32_t otherwise) {
+  return static_cast<std::uint32_t>(take_number(parameters, name, otherwise));
+}
+
+internal::RecordedOptions recorded_options(const std::string& name, Parameters& rest) {
+  internal::RecordedOptions options;
+  options.counters = name == "counters";
+  options.key_prefix = options.counters ? "counter" : "register";
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = take_count(rest, "keys", options.keys);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  options.progress_ms = take_number(rest, "progress_ms", options.progress_ms);
+  options.start_ms = take_number(rest, "start_ms", options.start_ms);
+  options.spread = take_number(rest, "spread", 0) != 0;
+  options.database = take_count(rest, "database", 0);
+  options.crash_one_in = take_count(rest, "crash_one_in", options.crash_one_in);
+  options.scripts_percent = take_count(rest, "scripts_percent", 0);
+  options.asks_for_quorum = take_number(rest, "quorum", 0) != 0;
+  return options;
+}
+
+internal::CartOptions cart_options(Parameters& rest) {
+  internal::CartOptions options;
+  options.clients = std::max(1U, take_count(rest, "clients", options.clients));
+  options.keys = std::max(1U, take_count(rest, "keys", options.keys));
+  options.database = take_count(rest, "database", 0);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  return options;
+}
+
+internal::RaceOptions race_options(Parameters& rest) {
+  internal::RaceOptions options;
+  options.pairs = std::max(1U, take_count(rest, "pairs", options.pairs));
+  options.database = take_count(rest, "database", 0);
+  options.start_ms = take_number(rest, "start_ms", options.start_ms);
+  options.gap_ms_max = take_number(rest, "gap_ms", options.gap_ms_max);
+  return options;
+}
+
+std::unique_ptr<Workload> make_of_ring(World& world, const std::string& name, Parameters& rest) {
+  if (name == "races") {
+    return std::make_unique<internal::RaceWorkload>(world, race_options(rest));
+  }
+  return std::make_unique<internal::CartWorkload>(world, cart_options(rest));
+}
+
+internal::ElementOptions element_options(const std::string& name, Parameters& rest) {
+  internal::ElementOptions options;
+  options.container = name == "lists" ? check::Container::list : check::Container::set;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = take_count(rest, "keys", options.keys);
+  options.database = take_count(rest, "database", 0);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  return options;
+}
+
+internal::PipelineOptions pipeline_options(Parameters& rest) {
+  internal::PipelineOptions options;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.depth = take_count(rest, "depth", options.depth);
+  options.database = take_count(rest, "database", 0);
+  options.gap_ms_max = take_number(rest, "gap_ms", 0);
+  return options;
+}
+
+internal::WalkOptions walk_options(Parameters& rest) {
+  internal::WalkOptions options;
+  options.flush_one_in = take_count(rest, "flush_one_in", 0);
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = take_count(rest, "keys", options.keys);
+  options.database = take_count(rest, "database", 0);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  return options;
+}
+
+internal::FloodOptions flood_options(Parameters& rest) {
+  internal::FloodOptions options;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.value_bytes = take_number(rest, "value_bytes", options.value_bytes);
+  options.rate = take_number(rest, "rate", options.rate);
+  options.spike_rate = take_number(rest, "spike_rate", options.spike_rate);
+  options.start_ms = take_number(rest, "start_ms", options.start_ms);
+  options.spike_ms = take_number(rest, "spike_ms", options.spike_ms);
+  options.until_ms = take_number(rest, "until_ms", options.until_ms);
+  options.wait_ms = take_number(rest, "wait_ms", options.wait_ms);
+  options.done_min = take_count(rest, "done_min", 1);
+  options.back_ms = take_number(rest, "back_ms", options.back_ms);
+  options.calm_wait_ms = take_number(rest, "calm_wait_ms", options.calm_wait_ms);
+  return options;
+}
+
+// "17,18,0". What is not understood stays, as with take_number().
+std::vector<std::uint32_t> take_databases(Parameters& rest) {
+  const auto found = rest.find("databases");
+  if (found == rest.end()) {
+    return {0};
+  }
+  std::vector<std::uint32_t> databases;
+  std::istringstream list(found->second);
+  for (std::string word; std::getline(list, word, ',');) {
+    Parameters one{{"database", word}};
+    databases.push_back(take_count(one, "database", 0));
+    if (!one.empty()) {
+      return {0};
+    }
+  }
+  if (databases.empty()) {
+    return {0};
+  }
+  rest.erase(found);
+  return databases;
+}
+
+internal::SpreadOptions spread_options(Parameters& rest, std::uint32_t keys,
+                                       std::vector<std::uint32_t> databases) {
+  internal::SpreadOptions options;
+  options.clients = std::max(1U, take_count(rest, "clients", options.clients));
+  options.keys = std::max(2U, take_count(rest, "keys", keys));
+  options.databases = std::move(databases);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  options.is_strict = take_number(rest, "strict", 0) != 0;
+  options.start_ms = take_number(rest, "start_ms", 0);
+  options.clocks_differ = take_number(rest, "clocks_differ", 0) != 0;
+  return options;
+}
+
+internal::SpreadOptions with_levels(internal::SpreadOptions options, Parameters& rest) {
+  options.uses_snapshots = take_number(rest, "snapshots", 0) != 0;
+  options.reads_by_snapshots = take_number(rest, "snapshot_reads", 0) != 0;
+  options.thinks = take_number(rest, "thinks", 0) != 0;
+  return options;
+}
+
+internal::SessionOptions session_options(Parameters& rest) {
+  internal::SessionOptions options;
+  options.clients = take_count(rest, "clients", options.clients);
+  options.keys = std::max(2U, take_count(rest, "keys", options.keys));
+  options.databases = take_databases(rest);
+  options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+  options.outsider_one_in = take_count(rest, "outsider_one_in", 0);
+  return options;
+}
+
+std::unique_ptr<Workload> make_of_past(World& world, const std::string& name, Parameters& rest) {
+  if (name == "pasts") {
+    const internal::PastOptions past{.kept_ms = take_number(rest, "kept_ms", 3'600'000),
+                                     .flush_one_in = take_count(rest, "flush_one_in", 0)};
+    return std::make_unique<internal::PastWorkload>(
+        world, spread_options(rest, 4, take_databases(rest)), past);
+  }
+  if (name == "moments") {
+    const std::int64_t ahead_ms_max = take_number(rest, "ahead_ms", 20'000);
+    return std::make_unique<internal::MomentWorkload>(
+        world, spread_options(rest, 5, take_databases(rest)), ahead_ms_max);
+  }
+  if (name == "backups") {
+    return std::make_unique<internal::BackupWorkload>(
+        world, spread_options(rest, 5, take_databases(rest)));
+  }
+  if (name == "chain") {
+    return std::make_unique<internal::ChainWorkload>(world,
+                                                     spread_options(rest, 5, take_databases(rest)));
+  }
+  return nullptr;
+}
+
+std::unique_ptr<Workload> make_of_transactions(World& world, const std::string& name,
+                                               Parameters& rest) {
+  if (name == "selects") {
+    return std::make_unique<internal::SelectWorkload>(world, take_count(rest, "database", 17));
+  }
+  if (name == "bank") {
+    return std::make_unique<internal::BankWorkload>(
+        world, with_levels(spread_options(rest, 20, take_databases(rest)), rest));
+  }
+  if (name == "appends") {
+    const std::uint32_t scripts_percent = take_count(rest, "scripts_percent", 0);
+    return std::make_unique<internal::AppendWorkload>(
+        world, with_levels(spread_options(rest, 6, take_databases(rest)), rest), scripts_percent);
+  }
+  if (name == "twins") {
+    const std::uint32_t flush_one_in = take_count(rest, "flush_one_in", 0);
+    const bool seals = take_count(rest, "seals", 0) != 0;
+    return std::make_unique<internal::TwinWorkload>(
+        world, spread_options(rest, 10, {take_count(rest, "database", 0)}), flush_one_in, seals);
+  }
+  if (name == "rivals") {
+    internal::SpreadOptions options = spread_options(rest, 3, take_databases(rest));
+    const std::uint32_t depth = std::max(1U, take_count(rest, "depth", 16));
+    // The flush of another, or one that is done late, would fit no order.
+    const bool may_flush =
+        options.is_strict && options.clients <= 2 && options.databases.size() == 1;
+    const std::uint32_t flush_one_in = may_flush ? take_count(rest, "flush_one_in", 0) : 0;
+    return std::make_unique<internal::RivalWorkload>(world, std::move(options), depth,
+                                                     flush_one_in);
+  }
+  return make_of_past(world, name, rest);
+}
+
+std::unique_ptr<Workload> make_known(World& world, const std::string& name, Parameters& rest) {
+  if (name == "registers" || name == "counters") {
+    return std::make_unique<internal::RecordedWorkload>(world, recorded_options(name, rest));
+  }
+  if (name == "lists" || name == "sets") {
+    return std::make_unique<internal::ElementWorkload>(world, element_options(name, rest));
+  }
+  if (name == "script") {
+    return std::make_unique<internal::ScriptedWorkload>(world, take_count(rest, "clients", 1));
+  }
+  if (name == "pipelines") {
+    return std::make_unique<internal::PipelineWorkload>(world, pipeline_options(rest));
+  }
+  if (name == "queues") {
+    internal::QueueOptions options;
+    options.queues = take_count(rest, "queues", options.queues);
+    options.consumers = take_count(rest, "consumers", options.consumers);
+    options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+    options.timeout_ms = take_number(rest, "timeout_ms", options.timeout_ms);
+    options.strict = take_number(rest, "strict", 0) != 0;
+    return std::make_unique<internal::QueueWorkload>(world, options);
+  }
+  if (name == "groups") {
+    internal::GroupOptions options;
+    options.streams = take_count(rest, "streams", options.streams);
+    options.consumers = take_count(rest, "consumers", options.consumers);
+    options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+    options.timeout_ms = take_number(rest, "timeout_ms", options.timeout_ms);
+    return std::make_unique<internal::GroupWorkload>(world, options);
+  }
+  if (name == "bulk") {
+    internal::BulkOptions options;
+    options.clients = take_count(rest, "clients", options.clients);
+    options.keys = take_count(rest, "keys", options.keys);
+    options.value_bytes = take_number(rest, "value_bytes", options.value_bytes);
+    options.node = take_count(rest, "node", options.node);
+    options.spread = take_number(rest, "spread", 0) != 0;
+    options.until_ms = take_number(rest, "until_ms", options.until_ms);
+    options.done_min = take_count(rest, "done_min", 0);
+    options.get_percent = take_count(rest, "get_percent", 0);
+    options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+    return std::make_unique<internal::BulkWorkload>(world, options);
+  }
+  if (name == "carts" || name == "races") {
+    return make_of_ring(world, name, rest);
+  }
+  if (name == "walks") {
+    return std::make_unique<internal::WalkWorkload>(world, walk_options(rest));
+  }
+  if (name == "sessions") {
+    return std::make_unique<internal::SessionWorkload>(world, session_options(rest));
+  }
+  if (name == "flood") {
+    return std::make_unique<internal::FloodWorkload>(world, flood_options(rest));
+  }
+  if (name == "expiry") {
+    internal::ExpiryOptions options;
+    options.clients = take_count(rest, "clients", options.clients);
+    options.think_ms_max = take_number(rest, "think_ms", options.think_ms_max);
+    options.database = take_count(rest, "database", 0);
+    options.ttl_min_ms = take_number(rest, "ttl_min_ms", options.ttl_min_ms);
+    options.ttl_max_ms = take_number(rest, "ttl_max_ms", options.ttl_max_ms);
+    options.slack_ms = take_number(rest, "slack_ms", options.slack_ms);
+    options.late_ms = take_number(rest, "late_ms", options.late_ms);
+    return std::make_unique<internal::ExpiryWorkload>(world, options);
+  }
+  return make_of_transactions(world, name, rest);
+}
+
+}  // namespace
+
+base::Result<std::unique_ptr<Workload>> make_workload(World& world, const std::string& name,
+                                                      const Parameters& parameters) {
+  Parameters rest = parameters;
+  std::unique_ptr<Workload> workload = make_known(world, name, rest);
+  if (workload == nullptr) {
+    return base::fail(base::ErrorCode::invalid_argument, "unknown workload '" + name + "'");
+  }
+  if (!rest.empty()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "workload " + name + " does not understand '" + rest.begin()->first + "=" +
+                          rest.begin()->second + "'");
+  }
+  return workload;
+}
+
+}  // namespace ostraka::sim
