@@ -4,6 +4,19 @@ ostraka_module(
   SOURCES
     channels.cc
     command_table.cc
+    connection/blocking_state.cc
+    connection/client_socket.cc
+    connection/command_pipeline.cc
+    connection/connection.cc
+    connection/dispatcher.cc
+    connection/job_runner.cc
+    connection/key_tracker.cc
+    connection/migration_retry.cc
+    connection/multi_exec.cc
+    connection/pause_check.cc
+    connection/push_sender.cc
+    connection/slow_commands.cc
+    connection/watched_keys.cc
     key_events.cc
     key_news.cc
     tracking.cc
@@ -11,13 +24,10 @@ ostraka_module(
     internal/argument_docs.cc
     internal/blocked.cc
     internal/blocked_streams.cc
-    internal/blocking.cc
     internal/cardinality.cc
-    internal/connection.cc
     internal/cursor_cache.cc
     internal/database_moves.cc
     internal/databases.cc
-    internal/dispatch.cc
     internal/dump_stream.cc
     internal/encode_bits.cc
     internal/encode_blocking.cc
@@ -78,15 +88,11 @@ ostraka_module(
     internal/local_slow.cc
     internal/local_tracking.cc
     internal/logins.cc
-    internal/long_reply.cc
     internal/monitoring.cc
     internal/monitors.cc
-    internal/moving.cc
-    internal/noting.cc
     internal/open_commands.cc
     internal/open_transaction.cc
     internal/pause.cc
-    internal/pausing.cc
     internal/pipeline.cc
     internal/publishing.cc
     internal/redirect.cc
@@ -96,7 +102,6 @@ ostraka_module(
     internal/render_geo.cc
     internal/render_scores.cc
     internal/render_streams.cc
-    internal/replica_wait.cc
     internal/rights.cc
     internal/scan_cursor.cc
     internal/score_text.cc
@@ -112,8 +117,6 @@ ostraka_module(
     internal/stream_words.cc
     internal/together.cc
     internal/tracked_client.cc
-    internal/tracking_reads.cc
-    internal/transaction.cc
     internal/transaction_plan.cc
     internal/walk.cc
     script_runner.cc
@@ -138,13 +141,27 @@ ostraka_module(
     stored_code.h
     acl/command_catalog.h
   INTERNAL_HEADERS
+    connection/blocking_state.h
+    connection/client_socket.h
+    connection/command_pipeline.h
+    connection/connection.h
+    connection/connection_context.h
+    connection/dispatcher.h
+    connection/in_flight_window.h
+    connection/job_runner.h
+    connection/key_tracker.h
+    connection/migration_retry.h
+    connection/multi_exec.h
+    connection/pause_check.h
+    connection/push_sender.h
+    connection/slow_commands.h
+    connection/watched_keys.h
     internal/argument_docs.h
     internal/blocked.h
     internal/blocking_words.h
     internal/cardinality.h
     internal/client_state.h
     internal/tracked_client.h
-    internal/connection.h
     internal/cursor_cache.h
     internal/database_moves.h
     internal/databases.h
@@ -162,7 +179,6 @@ ostraka_module(
     internal/handlers.h
     internal/info_at_rest.h
     internal/job.h
-    internal/job_call.h
     internal/key_specs.h
     internal/latency_events.h
     internal/leaderless_commands.h

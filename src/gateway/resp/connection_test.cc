@@ -1,5 +1,5 @@
 // What one connection promises and what it is allowed: order, bounds, time-outs, errors.
-#include "gateway/resp/internal/connection.h"
+#include "gateway/resp/connection/connection.h"
 
 #include "gateway/resp/test_world.h"
 

@@ -1,8 +1,8 @@
 #include "gateway/resp/server.h"
 
 #include "base/assert.h"
+#include "gateway/resp/connection/connection.h"
 #include "gateway/resp/internal/blocked.h"
-#include "gateway/resp/internal/connection.h"
 
 #include <map>
 #include <utility>

@@ -179,7 +179,7 @@ bool ScriptClient::are_unchanged(std::span<const ScriptWatch> watched) {
   });
 }
 
-// As Connection::accepts() does.
+// As Dispatcher::accepts() does.
 std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) const {
   if (came_with_collections(spec.id) && !has_collections(server_)) {
     return std::string(refusal_of_version(server_, text::kNoCollections));

@@ -1,9 +1,11 @@
-// What a connection does while one of databases 0 to 15 gets another place: it follows the number,
-// holds new commands during the switch, and sends again those that came too late for the old place.
-#include "gateway/resp/internal/connection.h"
-#include "gateway/resp/internal/databases.h"
+#include "gateway/resp/connection/migration_retry.h"
 
-#include <algorithm>
+#include "gateway/resp/internal/databases.h"
+#include "gateway/resp/internal/handlers.h"
+
+#include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 namespace ostraka::gateway::resp {
@@ -70,29 +72,25 @@ std::uint32_t strand_overtaking_reads(const ServerContext& server, const Pipelin
 
 }  // namespace
 
-// True: the request stays in the stream, and is presented again.
-bool Connection::puts_off(Arguments words, std::size_t held) {
-  // What went to the old place may have to go to the new one, and comes first there.
-  const bool follows =
-      (moves_seen_ != server_.moves.count() || stranded_ > 0) && !pipeline_.empty();
-  if (!follows) {
-    moves_seen_ = server_.moves.count();
-    client_.database = current_database(server_, client_.database);
-  }
-  if (!follows && !(server_.pause.is_on() && is_held(words)) && !waits_for_switch(words)) {
+MigrationRetry::MigrationRetry(const ConnectionContext& context, CommandPipeline& pipeline,
+                               JobRunner& jobs)
+    : server_(context.server),
+      client_(context.client),
+      socket_(context.socket),
+      host_(context.host),
+      pipeline_(pipeline),
+      jobs_(jobs) {}
+
+bool MigrationRetry::follow_database() {
+  if ((moves_seen_ != server_.moves.count() || stranded_ > 0) && !pipeline_.slots().empty()) {
     return false;
   }
-  static_cast<void>(reserve_request(held));  // reading stops either way
-  if (follows) {
-    parser_.next();
-    stop_reading();
-  } else {
-    wait_for_pause();
-  }
+  moves_seen_ = server_.moves.count();
+  client_.database = current_database(server_, client_.database);
   return true;
 }
 
-bool Connection::waits_for_switch(Arguments words) const {
+bool MigrationRetry::waits_for_switch(Arguments words) const {
   const base::Instant now = client_.last_active;  // when it was read
   if (words.empty() || server_.draining || !server_.moves.holds_any(now)) {
     return false;
@@ -103,8 +101,8 @@ bool Connection::waits_for_switch(Arguments words) const {
           (spec->scope != Scope::local && server_.moves.holds(client_.database.number, now)));
 }
 
-void Connection::on_databases_changed() {
-  if (running_.job == nullptr) {  // one that runs ends where it began
+void MigrationRetry::on_databases_changed() {
+  if (!jobs_.is_running()) {  // one that runs ends where it began
     client_.database = current_database(server_, client_.database);
   }
   if (client_.open != nullptr) {
@@ -116,27 +114,26 @@ void Connection::on_databases_changed() {
   if (stranded_ > 0) {
     stranded_timer_->arm(server_.executor.now());
   }
-  end_pause();
 }
 
-bool Connection::strand(Slot& slot, const base::Error& error) {
+bool MigrationRetry::strand(Slot& slot, const base::Error& error) {
   const base::ByteView command = slot.command.view();
   return !command.empty() &&
          explain_by_move(server_, command, error).code == base::ErrorCode::database_moves &&
          strand(slot, command, slot.deadline);
 }
 
-void Connection::strand_job(base::ByteView command, const base::Error& error) {
-  Slot& slot = *running_.slot;
+void MigrationRetry::strand_job(base::ByteView command, const base::Error& error) {
+  Slot& slot = *jobs_.slot();
   const base::Error explained = explain_by_move(server_, command, error);
   if (explained.code != base::ErrorCode::database_moves || slot.request.as_it_came().empty() ||
-      !strand(slot, command, running_.deadline)) {
-    abandon_job(explained);
+      !strand(slot, command, jobs_.deadline())) {
+    jobs_.abandon(explained);
   }
 }
 
 // An open transaction has seen the old place: its client has to begin again.
-bool Connection::strand(Slot& slot, base::ByteView command, base::Instant deadline) {
+bool MigrationRetry::strand(Slot& slot, base::ByteView command, base::Instant deadline) {
   const base::Instant now = server_.executor.now();
   if (server_.options.cluster != nullptr || client_.open != nullptr || now >= deadline) {
     return false;
@@ -154,22 +151,22 @@ bool Connection::strand(Slot& slot, base::ByteView command, base::Instant deadli
 }
 
 // When all that was sent has its answer: one that a later command has overtaken must not be done.
-void Connection::send_stranded() {
-  const std::shared_ptr<Connection> kept = shared_from_this();
+void MigrationRetry::send_stranded() {
+  const std::shared_ptr<ConnectionHost> kept = host_.shared_from_this();
   const base::Instant now = server_.executor.now();
-  if (phase_ != Phase::open || stranded_ == 0) {
+  if (!socket_.is_open() || stranded_ == 0) {
     return;
   }
   const bool is_at_rest =
-      session_->in_flight() == 0 &&
-      (running_.job == nullptr || running_.slot->is_stranded || has_long_reply());
+      pipeline_.session().in_flight() == 0 &&
+      (!jobs_.is_running() || jobs_.slot()->is_stranded || jobs_.has_long_reply());
   if (is_at_rest) {
-    stranded_ += strand_overtaking_reads(server_, pipeline_);
+    stranded_ += strand_overtaking_reads(server_, pipeline_.slots());
   }
   std::vector<Slot*> slots;
   std::size_t overtaken = 0;  // so many of them
   std::size_t overtaken_reads = 0;
-  for (Slot* slot = pipeline_.first(); is_at_rest && slot != nullptr; slot = slot->next) {
+  for (Slot* slot = pipeline_.slots().first(); is_at_rest && slot != nullptr; slot = slot->next) {
     if (slot->is_stranded) {
       slots.push_back(slot);
     } else if (was_done_by_shard(*slot)) {
@@ -178,60 +175,28 @@ void Connection::send_stranded() {
     }
   }
   stranded_timer_->arm(now + kStrandedLook);
-  for (std::size_t i = 0; i < slots.size() && phase_ == Phase::open; ++i) {
+  for (std::size_t i = 0; i < slots.size() && socket_.is_open(); ++i) {
     Slot& slot = *slots[i];
     slot.is_stranded = false;
     --stranded_;
-    if (&slot == running_.slot) {  // the last one
-      begin_job_again();
+    if (&slot == jobs_.slot()) {  // the last one
+      jobs_.restart();
+      host_.flush();
+      host_.close_if_asked();
+      host_.read_on_if_possible();
       return;
     }
     std::optional<std::string> command = relocate(server_, slot.command.view());
     if (i < (slot.read_only ? overtaken_reads : overtaken) || now >= slot.deadline ||
         !command.has_value()) {
       slot.deadline = now;  // so it is not stranded again
-      on_complete(slot, base::fail(base::ErrorCode::database_moves));
+      host_.on_complete(slot, base::fail(base::ErrorCode::database_moves));
     } else {
       slot.command = base::Buffer::take(*std::move(command));
       slot.consistency.is_marked = false;  // that was of the answer that turned it away
-      session_->submit(slot);
+      pipeline_.session().submit(slot);
     }
   }
-}
-
-// A job writes to a database with its last call alone.
-void Connection::begin_job_again() {
-  Slot& slot = *running_.slot;
-  slot.reply.clear();
-  codec::RespWriter reply(slot.reply, slot.protocol);
-  JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
-  running_.job->abandoned(context);
-  std::unique_ptr<Job> job = running_.job->give_back(client_);
-  running_.job = job != nullptr ? std::move(job) : handler_of(slot.id).job();
-  client_.database = current_database(server_, client_.database);
-  codec::RespRequestParser request(server_.options.connection.requests);
-  static_cast<void>(request.parse(slot.request.as_it_came()));  // it has passed once
-  if (slot.id == CommandId::exec && aborts_for_move()) {
-    reply.null_array();
-    run_job(JobNext::done);
-  } else {
-    run_job(running_.job->start(context, request.arguments()));
-  }
-  flush();
-  close_if_asked();
-  read_on_if_possible();
-}
-
-// Versions of one place say nothing in another.
-bool Connection::aborts_for_move() {
-  const bool aborts = std::ranges::any_of(client_.watched, [this](const WatchedKey& each) {
-    return has_moved(server_, each.keyspace);
-  });
-  if (aborts) {
-    client_.transaction.clear();
-    client_.watched.clear();
-  }
-  return aborts;
 }
 
 }  // namespace ostraka::gateway::resp

@@ -1,9 +1,8 @@
-// What a connection has to do with CLIENT TRACKING: what its commands read is remembered, and it is
-// told which of its copies are stale.
-#include "gateway/resp/internal/connection.h"
-#include "gateway/resp/internal/transaction_plan.h"
-#include "gateway/resp/tracking.h"
+#include "gateway/resp/connection/key_tracker.h"
 
+#include "gateway/resp/internal/transaction_plan.h"
+
+#include <string>
 #include <utility>
 
 namespace ostraka::gateway::resp {
@@ -35,8 +34,12 @@ bool has_prefix(const TrackedClient& tracked, base::ByteView key) {
 
 }  // namespace
 
+KeyTracker::KeyTracker(const ConnectionContext& context, CommandPipeline& pipeline,
+                       PushSender& pushes)
+    : server_(context.server), client_(context.client), pipeline_(pipeline), pushes_(pushes) {}
+
 // What the command makes of the client's copies; null: nothing.
-std::unique_ptr<TrackedReads> Connection::track(const CommandSpec& spec, Arguments words) {
+std::unique_ptr<TrackedReads> KeyTracker::track(const CommandSpec& spec, Arguments words) {
   auto reads = std::make_unique<TrackedReads>();
   const auto look_at = [&](const CommandSpec& command, Arguments its_words) {
     if (writes_keys(command.id) && !client_.tracking->spares_own) {
@@ -56,7 +59,7 @@ std::unique_ptr<TrackedReads> Connection::track(const CommandSpec& spec, Argumen
   return reads->is_empty() ? nullptr : std::move(reads);
 }
 
-void Connection::track_read(base::ByteView key, TrackedReads& reads) {
+void KeyTracker::track_read(base::ByteView key, TrackedReads& reads) {
   const TrackedClient& tracked = *client_.tracking;
   if (tracked.broadcasts && !has_prefix(tracked, key)) {
     return;
@@ -78,7 +81,7 @@ void Connection::track_read(base::ByteView key, TrackedReads& reads) {
 
 // This node may apply the write some milliseconds after its client has the reply, and the client
 // must not find its own old copy then.
-void Connection::track_write(base::ByteView key, TrackedReads& reads) {
+void KeyTracker::track_write(base::ByteView key, TrackedReads& reads) {
   const TrackedClient& tracked = *client_.tracking;
   if (tracked.broadcasts ? has_prefix(tracked, key)
                          : server_.tracking.forget(tracked.number, key)) {
@@ -87,7 +90,7 @@ void Connection::track_write(base::ByteView key, TrackedReads& reads) {
   }
 }
 
-void Connection::execute_tracked(const CommandSpec& spec, Arguments words) {
+std::unique_ptr<TrackedReads> KeyTracker::before_command(const CommandSpec& spec, Arguments words) {
   TrackedClient& tracked = *client_.tracking;
   const bool is_named = tracked.caching_for == client_.commands;
   if (spec.id == CommandId::multi) {
@@ -105,20 +108,22 @@ void Connection::execute_tracked(const CommandSpec& spec, Arguments words) {
     }
     reads.reset();
   }
-  const Slot* const before = pipeline_.last();
-  execute(spec, words);  // it may end the tracking
+  return reads;
+}
+
+void KeyTracker::after_command(std::unique_ptr<TrackedReads> reads, const Slot* last_before) {
   if (reads == nullptr) {
     return;
   }
-  Slot* const last = pipeline_.last();
-  if (last != nullptr && last != before) {
+  Slot* const last = pipeline_.slots().last();
+  if (last != nullptr && last != last_before) {
     last->reads = std::move(reads);
   } else {
-    reads->append_stale(out_);  // it has been answered
+    reads->append_stale(pipeline_.output());  // it has been answered
   }
 }
 
-void Connection::on_stale(std::optional<base::ByteView> key) {
+void KeyTracker::on_stale(std::optional<base::ByteView> key) {
   TrackedClient& tracked = *client_.tracking;
   if (tracked.redirect != 0) {
     const bool was_broken = tracked.is_broken;
@@ -129,7 +134,7 @@ void Connection::on_stale(std::optional<base::ByteView> key) {
       writer.push(2);
       writer.bulk("tracking-redir-broken");
       writer.integer(static_cast<std::int64_t>(tracked.redirect));
-      push(message);
+      pushes_.push(message);
     }
     return;
   }
@@ -137,21 +142,21 @@ void Connection::on_stale(std::optional<base::ByteView> key) {
     return;  // it could not tell a message from a reply
   }
   tell_stale(key);
-  for (Slot* slot = pipeline_.first(); slot != nullptr; slot = slot->next) {
+  for (Slot* slot = pipeline_.slots().first(); slot != nullptr; slot = slot->next) {
     if (slot->reads != nullptr) {
       slot->reads->note_stale(key);
     }
   }
 }
 
-void Connection::tell_stale(std::optional<base::ByteView> key) {
+void KeyTracker::tell_stale(std::optional<base::ByteView> key) {
   if (client_.protocol != codec::RespProtocol::resp3 && !client_.subscriptions.any()) {
     return;
   }
   std::string message;
   codec::RespWriter writer(message, client_.protocol);
   write_stale(writer, key);
-  push(message);
+  pushes_.push(message);
 }
 
 }  // namespace ostraka::gateway::resp

@@ -1,5 +1,6 @@
-// MULTI, EXEC, DISCARD: a transaction is one command of the router, so one entry of the log.
-#include "gateway/resp/internal/connection.h"
+#include "gateway/resp/connection/multi_exec.h"
+
+#include "gateway/resp/connection/watched_keys.h"
 #include "gateway/resp/internal/databases.h"
 #include "gateway/resp/internal/errors.h"
 #include "gateway/resp/internal/handlers.h"
@@ -38,26 +39,26 @@ std::string refusal_of_queued(ServerContext& server, const ClientState& client) 
 
 }  // namespace
 
-void Connection::multi(const CommandSpec& spec) {
+void MultiExec::multi(const CommandSpec& spec) {
   if (client_.transaction.active) {
-    answer_error(spec, "ERR MULTI calls can not be nested");
+    pipeline_.answer_error(spec, "ERR MULTI calls can not be nested");
     return;
   }
   client_.transaction.active = true;
-  answer(spec, "+OK\r\n");
+  pipeline_.answer(spec, "+OK\r\n");
 }
 
-void Connection::discard(const CommandSpec& spec) {
+void MultiExec::discard(const CommandSpec& spec) {
   if (!client_.transaction.active) {
-    answer_error(spec, "ERR DISCARD without MULTI");
+    pipeline_.answer_error(spec, "ERR DISCARD without MULTI");
     return;
   }
   client_.transaction.clear();
   client_.watched.clear();
-  answer(spec, "+OK\r\n");
+  pipeline_.answer(spec, "+OK\r\n");
 }
 
-void Connection::queue(const CommandSpec& spec, Arguments words) {
+void MultiExec::queue(const CommandSpec& spec, Arguments words) {
   const Handler& handler = handler_of(spec.id);
   // What a connection is sent from now on is not a matter of its transaction.
   const bool listens = (handler.in_turn && !publishes(spec.id)) ||
@@ -67,7 +68,7 @@ void Connection::queue(const CommandSpec& spec, Arguments words) {
       (handler.local != nullptr && has_flag(spec, "no_multi")) ||
       (handler.encode == nullptr && handler.local == nullptr && !handler.is_computed &&
        spec.id != CommandId::script_load)) {
-    reject(&spec, "ERR Command not allowed inside a transaction");
+    pipeline_.reject(&spec, "ERR Command not allowed inside a transaction");
     return;
   }
   QueuedCommand queued{.id = spec.id, .words = {}};
@@ -78,24 +79,24 @@ void Connection::queue(const CommandSpec& spec, Arguments words) {
   }
   TransactionState& transaction = client_.transaction;
   if (transaction.bytes + bytes > server_.options.connection.transaction_bytes_max) {
-    reject(&spec, "ERR the transaction is too large");
+    pipeline_.reject(&spec, "ERR the transaction is too large");
     return;
   }
   transaction.bytes += bytes;
   transaction.queue.push_back(std::move(queued));
-  answer(spec, "+QUEUED\r\n");
+  pipeline_.answer(spec, "+QUEUED\r\n");
 }
 
-void Connection::exec(const CommandSpec& spec) {
+void MultiExec::exec(const CommandSpec& spec) {
   TransactionState& transaction = client_.transaction;
   if (!transaction.active) {
-    answer_error(spec, "ERR EXEC without MULTI");
+    pipeline_.answer_error(spec, "ERR EXEC without MULTI");
     return;
   }
   if (transaction.dirty) {
     transaction.clear();
     client_.watched.clear();
-    answer_error(spec, text::kExecAbort);
+    pipeline_.answer_error(spec, text::kExecAbort);
     return;
   }
   std::string refusal = refusal_of_queued(server_, client_);
@@ -108,18 +109,18 @@ void Connection::exec(const CommandSpec& spec) {
   if (!refusal.empty()) {
     transaction.clear();
     client_.watched.clear();
-    answer_error(spec, refusal);
+    pipeline_.answer_error(spec, refusal);
     return;
   }
-  if (aborts_for_move()) {
+  if (abort_if_watched_key_moved(server_, client_)) {
     std::string reply;
     codec::RespWriter(reply, client_.protocol).null_array();
-    answer(spec, reply);
+    pipeline_.answer(spec, reply);
     return;
   }
   transaction.active = false;
   if (std::ranges::any_of(transaction.queue, runs_at_leader)) {
-    execute_job(spec, make_scripted_exec_job(), {});
+    jobs_.start(spec, make_scripted_exec_job(), {});
     return;
   }
   // Local commands too: SELECT must not have happened when the transaction did not.
@@ -128,7 +129,7 @@ void Connection::exec(const CommandSpec& spec) {
     return handler.is_computed || (handler.local != nullptr && !publishes(queued.id));
   });
   if (takes_steps) {
-    execute_job(spec, make_computed_exec_job(), {});
+    jobs_.start(spec, make_computed_exec_job(), {});
     return;
   }
   const std::vector<QueuedCommand> queue = std::exchange(transaction.queue, {});
@@ -136,28 +137,28 @@ void Connection::exec(const CommandSpec& spec) {
   submit_transaction(spec, queue);
 }
 
-void Connection::submit_transaction(const CommandSpec& spec,
-                                    const std::vector<QueuedCommand>& queue) {
+void MultiExec::submit_transaction(const CommandSpec& spec,
+                                   const std::vector<QueuedCommand>& queue) {
   const base::Instant started = server_.executor.now();
   auto parts = std::make_unique<TransactionParts>();
-  parts->guards = add_watch_guards(client_.watched, builder_);
+  parts->guards = add_watch_guards(client_.watched, pipeline_.builder());
   client_.watched.clear();
   for (const QueuedCommand& queued : queue) {
-    parts->parts.push_back(plan_part(server_, client_, queued, builder_));
+    parts->parts.push_back(plan_part(server_, client_, queued, pipeline_.builder()));
   }
-  if (builder_.operation_count() == 0) {
+  if (pipeline_.builder().operation_count() == 0) {
     std::string reply;
     codec::RespWriter writer(reply, client_.protocol);
     static_cast<void>(render_transaction(*parts, {}, writer, server_));
-    answer(spec, reply);
+    pipeline_.answer(spec, reply);
     return;
   }
-  Slot& slot = begin_slot(spec.id);
+  Slot& slot = pipeline_.begin_slot(spec.id);
   slot.started = started;
   slot.transaction = std::move(parts);
-  const bool read_only = builder_.is_read_only();
-  sign_write(client_, builder_);
-  submit(slot, builder_.take(), read_only);
+  const bool read_only = pipeline_.builder().is_read_only();
+  sign_write(client_, pipeline_.builder());
+  pipeline_.submit(slot, pipeline_.builder().take(), read_only);
 }
 
 }  // namespace ostraka::gateway::resp

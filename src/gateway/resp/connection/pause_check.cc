@@ -1,9 +1,10 @@
-// What a connection does while commands are not begun: CLIENT PAUSE.
-#include "gateway/resp/internal/connection.h"
+#include "gateway/resp/connection/pause_check.h"
+
 #include "gateway/resp/internal/publishing.h"
 #include "gateway/resp/internal/script_header.h"
 
 #include <algorithm>
+#include <string>
 
 namespace ostraka::gateway::resp {
 namespace {
@@ -24,37 +25,21 @@ bool may_have_effects(const ServerContext& server, CommandId id, const Words& wo
 }  // namespace
 
 // What is refused anyway is refused at once.
-bool Connection::is_held(Arguments words) const {
+bool is_held_by_pause(const ServerContext& server, const ClientState& client, Arguments words) {
   const CommandSpec* const spec = words.empty() ? nullptr : find_called(words);
   if (spec == nullptr || !arity_matches(*spec, words.size()) ||
-      (!client_.authenticated && !is_allowed_unauthenticated(spec->id))) {
+      (!client.authenticated && !is_allowed_unauthenticated(spec->id))) {
     return false;
   }
-  const auto& queue = client_.transaction.queue;
-  const bool commits = spec->id == CommandId::ostraka_commit && client_.open != nullptr &&
-                       !client_.open->is_read_only();
+  const auto& queue = client.transaction.queue;
+  const bool commits = spec->id == CommandId::ostraka_commit && client.open != nullptr &&
+                       !client.open->is_read_only();
   const bool writes =
-      commits || may_have_effects(server_, spec->id, words) ||
-      (spec->id == CommandId::exec && std::ranges::any_of(queue, [this](const auto& queued) {
-         return may_have_effects(server_, queued.id, queued.words);
+      commits || may_have_effects(server, spec->id, words) ||
+      (spec->id == CommandId::exec && std::ranges::any_of(queue, [&server](const auto& queued) {
+         return may_have_effects(server, queued.id, queued.words);
        }));
-  return server_.pause.holds(writes);
-}
-
-// The request stays in the stream, and is presented again.
-void Connection::wait_for_pause() {
-  parser_.next();
-  is_paused_ = true;
-  client_.blocked = true;
-  stop_reading();
-}
-
-void Connection::end_pause() {
-  if (is_paused_) {
-    is_paused_ = false;
-    client_.blocked = false;
-    read_on_next_turn();
-  }
+  return server.pause.holds(writes);
 }
 
 }  // namespace ostraka::gateway::resp

@@ -1,0 +1,104 @@
+#include "gateway/resp/connection/blocking_state.h"
+
+#include "gateway/memory/client_memory.h"
+#include "gateway/resp/internal/transaction_plan.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+
+BlockingState::BlockingState(const ConnectionContext& context, CommandPipeline& pipeline)
+    : server_(context.server),
+      client_(context.client),
+      socket_(context.socket),
+      request_(context.request),
+      host_(context.host),
+      pipeline_(pipeline) {}
+
+void BlockingState::execute(const CommandSpec& spec, EncodeFunction encode, Arguments words) {
+  codec::CommandBuilder trial;
+  Plan plan(trial);
+  if (!encode(make_encode_context(server_, client_, spec.id), words, plan)) {
+    pipeline_.answer_error(spec, plan.error());
+    return;
+  }
+  Slot& slot = pipeline_.begin_slot(spec.id);
+  slot.request.keep(request_.bytes, words);
+  slot.started = server_.executor.now();
+  slot.operations = plan.operations();
+  slot.read_only = false;
+  slot.consistency = {};
+  client_.note_last(spec.id, slot);
+  client_.last.read_only = !may_write(spec.id);
+  if (may_write(spec.id)) {
+    client_.note_write(trial.take());
+  }
+  blocked_ =
+      &server_.blocked->begin(*this, client_, {.id = spec.id, .encode = encode, .words = words});
+  blocked_slot_ = &slot;
+  client_.blocked = true;
+  start_if_first();
+}
+
+// Behind earlier commands, so that it sees what they do.
+void BlockingState::start_if_first() {
+  if (pipeline_.slots().is_first(*blocked_slot_)) {
+    blocked_->start();
+  }
+}
+
+bool BlockingState::keeps_reading(std::size_t unparsed) const {
+  return blocked_ != nullptr && unparsed <= MemoryShare::kUncountedBytes;
+}
+
+Slot& BlockingState::end_blocked() {
+  blocked_ = nullptr;
+  client_.blocked = false;
+  if (socket_.unparsed_bytes() > 0) {
+    socket_.stop_reading();  // what came meanwhile is presented again when it goes on
+  }
+  return *std::exchange(blocked_slot_, nullptr);
+}
+
+void BlockingState::abandon() {
+  if (blocked_ != nullptr) {
+    std::exchange(blocked_, nullptr)->abandon();
+  }
+}
+
+void BlockingState::cancel() {
+  if (blocked_ != nullptr) {
+    const base::Instant began = server_.executor.now();
+    abandon();
+    on_served(Render::value, began, base::fail(base::ErrorCode::cancelled));
+  }
+}
+
+void BlockingState::on_served(Render render, base::Instant began,
+                              const base::Result<base::ByteView>& results) {
+  Slot& slot = end_blocked();
+  slot.render = render;
+  slot.started = began;  // how long it waited says nothing about the node
+  host_.on_complete(slot, results);
+}
+
+void BlockingState::on_unblocked(std::string_view error) {
+  Slot& slot = end_blocked();
+  slot.started = server_.executor.now();
+  if (!error.empty()) {
+    client_.last.failure = base::Certainty::definite;
+  }
+  if (client_.has_session()) {
+    client_.session->mark.catch_up(slot.started);  // it has seen that there was nothing
+  }
+  codec::RespWriter reply(slot.reply, slot.protocol);
+  if (error.empty()) {
+    reply.null_array();
+  } else {
+    reply.error(error);
+  }
+  pipeline_.account(slot.id, slot.started, slot.reply, &slot);
+  host_.end_slot(slot);
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,51 @@
+// The blocking command of a connection, such as BLPOP. While the command waits, no later request is
+// parsed, but the connection keeps reading so that it notices a disconnect.
+//
+// Threads: the server's reactor.
+#pragma once
+
+#include "gateway/resp/connection/command_pipeline.h"
+#include "gateway/resp/connection/connection_context.h"
+#include "gateway/resp/internal/blocked.h"
+
+#include <cstddef>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+
+class BlockingState final : public BlockedClient {
+ public:
+  BlockingState(const ConnectionContext& context, CommandPipeline& pipeline);
+
+  [[nodiscard]] bool is_blocked() const { return blocked_ != nullptr; }
+  // Requires is_blocked().
+  [[nodiscard]] BlockedCommand& command() const { return *blocked_; }
+
+  void execute(const CommandSpec& spec, EncodeFunction encode, Arguments words);
+  // Requires is_blocked().
+  void start_if_first();
+  // Whether the connection keeps reading although `unparsed` bytes cannot be parsed yet.
+  [[nodiscard]] bool keeps_reading(std::size_t unparsed) const;
+  // Abandons the command, if there is one, without a reply.
+  void abandon();
+  // The same, but answers the command as cancelled.
+  void cancel();
+
+  void on_served(Render render, base::Instant began,
+                 const base::Result<base::ByteView>& results) override;
+  void on_unblocked(std::string_view error) override;
+
+ private:
+  [[nodiscard]] Slot& end_blocked();
+
+  ServerContext& server_;
+  ClientState& client_;
+  ClientSocket& socket_;
+  const CurrentRequest& request_;
+  ConnectionHost& host_;
+  CommandPipeline& pipeline_;
+  BlockedCommand* blocked_ = nullptr;
+  Slot* blocked_slot_ = nullptr;
+};
+
+}  // namespace ostraka::gateway::resp

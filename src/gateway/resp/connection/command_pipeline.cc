@@ -1,0 +1,257 @@
+#include "gateway/resp/connection/command_pipeline.h"
+
+#include "codec/resp_number.h"
+#include "gateway/resp/connection/slow_commands.h"
+#include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/found_keys.h"
+#include "gateway/resp/internal/handlers.h"
+#include "gateway/resp/internal/open_commands.h"
+#include "gateway/resp/internal/publishing.h"
+#include "gateway/resp/internal/transaction_plan.h"
+#include "gateway/resp/key_events.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+
+CommandPipeline::CommandPipeline(const ConnectionContext& context, SlotPool& pool)
+    : server_(context.server),
+      client_(context.client),
+      socket_(context.socket),
+      request_(context.request),
+      host_(context.host),
+      pipeline_(pool),
+      // Clients of Redis Cluster spread a pipeline over nodes, so they cannot rely on its order.
+      session_(server_.options.cluster == nullptr ? server_.router.open_ordered_session()
+                                                  : server_.router.open_session()) {}
+
+router::Session& CommandPipeline::session_for(CommandId id) {
+  return client_.open == nullptr || is_beside_open(id) ? *session_ : *client_.open;
+}
+
+void CommandPipeline::submit(Slot& slot, std::string command, bool read_only) {
+  slot.command = base::Buffer::take(std::move(command));
+  slot.read_only = read_only;
+  slot.consistency = client_.consistency;
+  slot.began = slot.started;
+  slot.is_followed = request_.has_more_input;
+  slot.deadline = slot.started + server_.options.call_deadline;
+  client_.note_last(slot.id, slot);
+  submitted_ = &slot;
+  session_for(slot.id).submit(slot);
+  submitted_ = nullptr;
+  // It may have its answer by now, and the slot be somebody else's.
+  if (pipeline_.is_last(slot) && !slot.done) {
+    keep_request(slot);
+  }
+}
+
+// Copying costs more than all the rest, so a request that can be rebuilt from its operation is not
+// copied: a read of one key, and SET without options.
+void CommandPipeline::keep_request(Slot& slot) {
+  const std::size_t words = request_.parser.arguments().size();
+  if (!(words <= 2 && slot.read_only) && !(words == 3 && slot.id == CommandId::set)) {
+    slot.request.keep(request_.bytes, request_.parser.arguments());
+  }
+}
+
+void CommandPipeline::postpone(const CommandSpec& spec, Arguments words) {
+  Slot& slot = begin_slot(spec.id);
+  slot.is_silent = client_.is_silent() && !is_subscription(spec.id);
+  slot.postponed.assign(words.begin(), words.end());
+  is_held_back_ = handler_of(spec.id).holds_back;
+  slot.request.keep(request_.bytes, words);
+}
+
+void CommandPipeline::write_reply(Slot& slot, const base::Result<base::ByteView>& results) {
+  if (results.has_value()) {
+    largest_reply_ = std::max(results->size(), largest_reply_ - largest_reply_ / 8);
+  } else {
+    client_.note_failure(slot, results.error());
+  }
+  client_.note_reached(slot);
+  if (client_.has_session()) [[unlikely]] {
+    follow_session(server_, client_, slot, results);
+  }
+  if (pipeline_.is_first(slot) && !slot.is_silent) {
+    render(slot, results, out_);
+  } else {
+    render(slot, results, slot.reply);
+  }
+}
+
+void CommandPipeline::render(Slot& slot, const base::Result<base::ByteView>& results,
+                             std::string& out) {
+  const std::size_t start = out.size();
+  codec::RespWriter reply(out, slot.protocol);
+  if (!results.has_value()) {
+    reply.error(error_reply(explain_by_move(server_, slot.command.view(), results.error()),
+                            slot.read_only ? Effect::read_only : Effect::may_write));
+  } else if (results->size() > server_.options.connection.output_bytes_max) {
+    reply.error("ERR the reply is larger than a client may be sent");
+  } else {
+    if (slot.read_only) {
+      count_found_keys(slot.command.view(), *results, server_.statistics);
+      if (codec::begins_with_nil(*results)) {
+        tell_missed(server_.channels, client_.database.number, slot.command.view());
+      }
+    }
+    codec::ResultReader reader(*results);
+    if (slot.render == Render::reply) {
+      publish_attached(reader, server_.channels);  // before its reply begins
+    }
+    const bool fits = slot.transaction != nullptr
+                          ? render_transaction(*slot.transaction, *results, reply, server_) !=
+                                ExecOutcome::malformed
+                          : render_reply(slot.render, slot.operations, reader, reply);
+    if (!fits) {
+      out.resize(start);
+      reply.error(text::kBadResults);
+    }
+  }
+  account(slot.id, slot.started, std::string_view(out).substr(start), &slot);
+}
+
+// What waited for its turn is carried out as soon as it is the first.
+void CommandPipeline::take_finished() {
+  const std::uint32_t before = pipeline_.size();
+  pipeline_.pop_finished(out_);
+  for (Slot* slot = pipeline_.first(); slot != nullptr && !slot->postponed.empty();
+       slot = pipeline_.first()) {
+    if (slot->id == CommandId::wait && begin_replica_wait(*slot)) [[unlikely]] {
+      break;
+    }
+    const std::vector<base::ByteView> words(slot->postponed.begin(), slot->postponed.end());
+    std::string reply;  // messages may come into out_ meanwhile
+    codec::RespWriter writer(reply, slot->protocol);
+    LocalContext context{.server = server_, .client = client_};
+    const base::Instant began = server_.executor.now();  // waiting for its turn does not count
+    handler_of(slot->id).local(context, words, writer);
+    is_held_back_ = is_held_back_ && !handler_of(slot->id).holds_back;
+    account(slot->id, began, reply, slot);
+    slot->reply = std::move(reply);
+    slot->done = true;
+    pipeline_.pop_finished(out_);
+  }
+  server_.statistics.commands_in_flight -= before - pipeline_.size();
+}
+
+bool CommandPipeline::begin_replica_wait(Slot& slot) {
+  const auto wanted = codec::parse_resp_integer(slot.postponed[1]);
+  const auto timeout_ms = codec::parse_resp_integer(slot.postponed[2]);
+  if (!wanted || !timeout_ms || *timeout_ms < 0) {
+    return false;
+  }
+  slot.postponed.clear();
+  const base::Duration longest = server_.options.call_deadline;
+  const base::Duration timeout = *timeout_ms == 0 || *timeout_ms > longest.as_milliseconds()
+                                     ? longest
+                                     : base::Duration::milliseconds(*timeout_ms);
+  // The tracker belongs to this connection, so the closure cannot outlive it.
+  client_.writes->await_replicas(*wanted, server_.executor.now() + timeout,
+                                 [this, &slot](std::uint32_t replicas) {
+                                   if (!socket_.is_open()) {
+                                     return;
+                                   }
+                                   codec::RespWriter(slot.reply, slot.protocol).integer(replicas);
+                                   account(slot.id, server_.executor.now(), slot.reply, &slot);
+                                   is_held_back_ = false;
+                                   host_.end_slot(slot);
+                                 });
+  return true;
+}
+
+// A finished reply of a command that was executed.
+void CommandPipeline::answer(const CommandSpec& spec, std::string_view encoded_reply) {
+  account(spec.id, server_.executor.now(), encoded_reply, nullptr);
+  reply_in_turn(encoded_reply);
+}
+
+void CommandPipeline::answer_error(const CommandSpec& spec, std::string_view error) {
+  std::string reply;
+  codec::RespWriter(reply, client_.protocol).error(error);
+  answer(spec, reply);
+}
+
+// Refused before execution: a transaction that was being queued cannot run any more.
+void CommandPipeline::reject(const CommandSpec* spec, std::string_view error) {
+  if (client_.transaction.active) {
+    client_.transaction.dirty = true;
+  }
+  note_refused(client_, spec, error);
+  std::string reply;
+  codec::RespWriter writer(reply, client_.protocol);
+  if (spec != nullptr) {
+    ++server_.statistics.of(spec->id).rejected;
+  }
+  if (spec != nullptr && spec->id == CommandId::exec) {
+    client_.transaction.clear();
+    client_.watched.clear();
+    error.remove_prefix(error.starts_with("ERR ") ? 4 : 0);
+    writer.error("EXECABORT Transaction discarded because of: " + std::string(error));
+  } else {
+    writer.error(error);
+  }
+  server_.statistics.count_error(reply);
+  reply_in_turn(reply);
+}
+
+// Under overload most of what arrives ends here: no encoding, no allocation.
+void CommandPipeline::refuse_busy(const CommandSpec& spec) {
+  static const std::string kReply = [] {
+    std::string reply;
+    codec::RespWriter(reply, codec::RespProtocol::resp2)
+        .error(error_reply({base::ErrorCode::busy, {}}, Effect::may_write));
+    return reply;
+  }();
+  if (client_.open != nullptr) [[unlikely]] {
+    client_.open->fail(error_reply({base::ErrorCode::busy, {}}, Effect::may_write));
+  }
+  client_.last = {.id = spec.id, .failure = base::Certainty::definite};
+  ++server_.statistics.of(spec.id).rejected;
+  server_.statistics.count_error(kReply);
+  reply_in_turn(kReply);
+}
+
+// Behind the replies of the commands before it.
+void CommandPipeline::reply_in_turn(std::string_view encoded_reply) {
+  if (pipeline_.empty()) {
+    if (!client_.is_silent()) {
+      out_.append(encoded_reply);
+    }
+    return;
+  }
+  Slot& slot = begin_slot(client_.last_command);
+  slot.reply = encoded_reply;
+  slot.done = true;
+}
+
+void CommandPipeline::account(CommandId id, base::Instant started, std::string_view reply,
+                              const Slot* slot) {
+  CommandStatistics& statistics = server_.statistics.of(id);
+  ++statistics.calls;
+  statistics.failed += server_.statistics.count_error(reply) ? 1 : 0;
+  if (statistics.latency_ns == nullptr) {
+    statistics.latency_ns = std::make_unique<base::Histogram>();
+  }
+  const base::Instant now = server_.executor.now();
+  const base::Duration took = std::max(now - started, base::Duration());
+  window_.on_answer(server_.options.connection, took, pipeline_.size());
+  base::Instant counted = std::exchange(server_.statistics.counted_until, now);
+  if (server_.options.turn_began) {
+    counted = std::max(counted, server_.options.turn_began());
+  }
+  statistics.own_time = statistics.own_time + std::min(took, now - counted);
+  statistics.latency_ns->record(static_cast<std::uint64_t>(took.as_nanoseconds()));
+  if (took >= server_.options.slow_log_from || took >= server_.options.latency_event_from) {
+    note_slow_command(server_, client_,
+                      {.id = id,
+                       .took = took,
+                       .slot = slot == submitted_ ? nullptr : slot,
+                       .current_request = request_.parser.arguments()});
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,108 @@
+// The commands that one connection has in flight: submits them to the router, renders their results
+// and appends the replies to the output in the order of the requests.
+//
+// Every command takes one slot, unless it is answered at once with no command before it.
+// Threads: the server's reactor.
+#pragma once
+
+#include "codec/operation.h"
+#include "gateway/resp/connection/connection_context.h"
+#include "gateway/resp/connection/in_flight_window.h"
+#include "gateway/resp/internal/pipeline.h"
+#include "router/router.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+
+class CommandPipeline {
+ public:
+  CommandPipeline(const ConnectionContext& context, SlotPool& pool);
+
+  [[nodiscard]] const Pipeline& slots() const { return pipeline_; }
+  // Replies that have not been passed to the stream yet.
+  [[nodiscard]] std::string& output() { return out_; }
+  [[nodiscard]] const std::string& output() const { return out_; }
+  // Reused for every command; empty between commands.
+  [[nodiscard]] codec::CommandBuilder& builder() { return builder_; }
+
+  // Whether another command may begin.
+  [[nodiscard]] bool has_room() const {
+    return !is_held_back_ && pipeline_.size() < in_flight_allowed();
+  }
+  // An estimate of the output that the commands in flight and the next command will add.
+  [[nodiscard]] std::size_t expected_reply_bytes() const {
+    return (pipeline_.size() + 1) * largest_reply_;
+  }
+  // The current request has passed all checks.
+  void note_accepted(CommandId id) { window_.on_command(id, request_.bytes.size()); }
+
+  // Takes the slot for a command, after the slots of all earlier commands.
+  [[nodiscard]] Slot& begin_slot(CommandId id) {
+    Slot& slot = pipeline_.push(host_);
+    ++server_.statistics.commands_in_flight;
+    slot.id = id;
+    slot.protocol = client_.protocol;
+    slot.is_silent = client_.is_silent();
+    return slot;
+  }
+  void submit(Slot& slot, std::string command, bool read_only);
+  // Defers a local command until all earlier commands have finished.
+  void postpone(const CommandSpec& spec, Arguments words);
+  // Writes the reply for the results of a call. The caller ends the slot.
+  void write_reply(Slot& slot, const base::Result<base::ByteView>& results);
+  // Moves the replies of the finished slots at the front to the output.
+  void take_finished();
+
+  // Replies that need no call. An answered command counts as executed; a rejected command does not.
+  void answer(const CommandSpec& spec, std::string_view encoded_reply);
+  void answer_error(const CommandSpec& spec, std::string_view error);
+  void reject(const CommandSpec* spec, std::string_view error);
+  void refuse_busy(const CommandSpec& spec);
+  void reply_in_turn(std::string_view encoded_reply);
+
+  // Updates the statistics for a finished command. `slot` is null for the current request.
+  void account(CommandId id, base::Instant started, std::string_view reply, const Slot* slot);
+
+  [[nodiscard]] router::Session& session() { return *session_; }
+  // The client's interactive transaction if the command belongs to it, otherwise session().
+  [[nodiscard]] router::Session& session_for(CommandId id);
+  // Completes the calls in flight as cancelled. Nothing may be submitted afterwards.
+  void close_session() { session_.reset(); }
+
+ private:
+  [[nodiscard]] std::uint32_t in_flight_allowed() const {
+    if (client_.open != nullptr) [[unlikely]] {
+      return 1;  // also what came before OSTRAKA.BEGIN has ended before the first of its commands
+    }
+    const std::uint32_t always = server_.options.connection.in_flight_max;
+    const bool is_alone = server_.statistics.commands_in_flight - pipeline_.size() < always / 4;
+    return is_alone ? always + window_.extra() : always;
+  }
+  void keep_request(Slot& slot);
+  void render(Slot& slot, const base::Result<base::ByteView>& results, std::string& out);
+  // WAIT after writes to a primary-backup or chain keyspace: only the primary knows how many
+  // replicas have them, and the number may still grow. False: the arguments are invalid, which
+  // answer_wait() reports.
+  [[nodiscard]] bool begin_replica_wait(Slot& slot);
+
+  ServerContext& server_;
+  ClientState& client_;
+  const ClientSocket& socket_;
+  const CurrentRequest& request_;
+  ConnectionHost& host_;
+  Pipeline pipeline_;
+  const Slot* submitted_ = nullptr;  // the slot whose call is being submitted
+  InFlightWindow window_;
+  std::string out_;
+  std::size_t largest_reply_ = 0;  // among the recent replies
+  codec::CommandBuilder builder_;
+  bool is_held_back_ = false;  // the next request waits for a postponed one (Handler::holds_back)
+  std::unique_ptr<router::Session> session_;  // last: its destructor completes calls
+};
+
+}  // namespace ostraka::gateway::resp

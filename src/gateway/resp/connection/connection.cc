@@ -1,0 +1,424 @@
+#include "gateway/resp/connection/connection.h"
+
+#include "gateway/resp/connection/pause_check.h"
+#include "gateway/resp/internal/logins.h"
+#include "gateway/resp/internal/publishing.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// A connection that is to end waits until its stream holds no more than this.
+constexpr std::size_t kLeftToStreamMax = 256U << 10;
+
+}  // namespace
+
+Connection::Connection(ServerContext& server, SlotPool& pool, ConnectionOwner& owner,
+                       std::unique_ptr<port::Stream> stream, std::uint64_t id)
+    : server_(server),
+      owner_(owner),
+      socket_(server, std::move(stream)),
+      request_(server.options.connection.requests),
+      pipeline_(context(), pool),
+      share_(std::in_place, server.memory, *this),
+      jobs_(context(), pipeline_),
+      blocking_(context(), pipeline_),
+      pushes_(context(), pipeline_, jobs_),
+      tracker_(context(), pipeline_, pushes_),
+      retry_(context(), pipeline_, jobs_),
+      dispatcher_(context(), pipeline_, jobs_, blocking_, tracker_) {
+  const base::Instant now = server_.executor.now();
+  client_.id = id;
+  client_.address = socket_.peer_address();
+  client_.local_address = server_.address;
+  become_default_user(server_, client_);
+  client_.subscriptions.listener = &pushes_;
+  client_.watcher = &pushes_;
+  client_.holder = &tracker_;
+  client_.writes = server_.info.track_writes();
+  client_.connected_at = now;
+  client_.last_active = now;
+  request_.parser.set_unauthenticated(!client_.authenticated);
+}
+
+Connection::~Connection() {
+  socket_.mark_ended();
+  blocking_.abandon();
+  end_subscriptions();
+  client_.open.reset();
+  pipeline_.close_session();
+  server_.statistics.commands_in_flight -= pipeline_.slots().size();
+}
+
+ConnectionContext Connection::context() {
+  return {
+      .server = server_, .client = client_, .socket = socket_, .request = request_, .host = *this};
+}
+
+void Connection::start() { socket_.start(*this); }
+
+std::size_t Connection::on_bytes(base::ByteView bytes) {
+  if (!socket_.is_open()) {
+    return bytes.size();
+  }
+  socket_.begin_input(bytes.size());
+  client_.last_active = server_.executor.now();
+  std::size_t used = 0;
+  std::uint32_t taken = 0;
+  bool has_memory = true;
+  request_memory_ = 0;
+  while (can_take()) {
+    if (taken == server_.options.connection.commands_per_turn_max) {
+      read_on_next_turn();
+      break;
+    }
+    const auto status = request_.parser.parse(bytes.substr(used));
+    if (status == codec::RespRequestParser::Status::need_more) {
+      has_memory = reserve_request(bytes.size() - used);
+      break;
+    }
+    if (status == codec::RespRequestParser::Status::error) {
+      refuse_protocol_error();
+      break;
+    }
+    if (server_.pause.is_asked() && puts_off(request_.parser.arguments(), bytes.size() - used)) {
+      break;
+    }
+    request_.bytes = base::ByteView(bytes.data() + used, request_.parser.consumed());
+    used += request_.parser.consumed();
+    request_.has_more_input = used < bytes.size();
+    ++taken;
+    if (!request_.parser.arguments().empty()) {
+      dispatcher_.dispatch(request_.parser.arguments());
+    }
+    request_.parser.next();
+  }
+  if (client_.close_after_reply) {
+    used = bytes.size();  // nothing behind it is looked at
+  } else if (!has_memory || (!can_take() && !blocking_.keeps_reading(bytes.size() - used))) {
+    socket_.stop_reading();
+  }
+  socket_.end_input(bytes.size() - used, client_.last_active);
+  if (dispatcher_.has_refused() && !socket_.is_reading_stopped()) {
+    // The last reply and the end leave together, so that the client sees the end before it asks
+    // again.
+    end_if_drained(false);
+  }
+  flush();
+  close_if_asked();
+  return used;
+}
+
+bool Connection::can_take() const {
+  if (!socket_.is_open() || client_.close_after_reply || jobs_.is_running() ||
+      blocking_.is_blocked() || !pipeline_.has_room() || share_->waits()) {
+    return false;
+  }
+  const std::size_t output = socket_.pending_bytes() + pipeline_.output().size();
+  return output + pipeline_.expected_reply_bytes() <= server_.options.connection.output_bytes_max &&
+         (output <= MemoryShare::kUncountedBytes || !server_.memory.is_full());
+}
+
+// False: the rest is read when there is memory for all that the request has announced.
+bool Connection::reserve_request(std::size_t held) {
+  if (held == 0) {
+    return true;
+  }
+  request_memory_ = std::max(held, request_.parser.needed_bytes());
+  return request_memory_ <= MemoryShare::kUncountedBytes ||
+         share_->reserve(request_memory_ + socket_.pending_bytes() + client_.transaction.bytes);
+}
+
+// True: the request stays in the stream, and is presented again.
+bool Connection::puts_off(Arguments words, std::size_t held) {
+  const bool awaits_retries = !retry_.follow_database();
+  if (!awaits_retries && !(server_.pause.is_on() && is_held_by_pause(server_, client_, words)) &&
+      !retry_.waits_for_switch(words)) {
+    return false;
+  }
+  static_cast<void>(reserve_request(held));  // reading stops either way
+  if (awaits_retries) {
+    request_.parser.next();
+    socket_.stop_reading();
+  } else {
+    wait_for_pause();
+  }
+  return true;
+}
+
+// The request stays in the stream, and is presented again.
+void Connection::wait_for_pause() {
+  request_.parser.next();
+  is_paused_ = true;
+  client_.blocked = true;
+  socket_.stop_reading();
+}
+
+void Connection::end_pause() {
+  if (is_paused_) {
+    is_paused_ = false;
+    client_.blocked = false;
+    read_on_next_turn();
+  }
+}
+
+void Connection::on_databases_changed() {
+  retry_.on_databases_changed();
+  end_pause();
+}
+
+void Connection::read_on_next_turn() {
+  socket_.stop_reading();
+  server_.executor.post([weak = weak_from_this()] {
+    if (const auto connection = weak.lock(); connection != nullptr) {
+      connection->read_on_if_possible();
+    }
+  });
+}
+
+void Connection::read_on_if_possible() {
+  if (socket_.is_reading_stopped() && !is_paused_ && can_take()) {
+    socket_.resume_reading();
+  }
+}
+
+void Connection::refuse_protocol_error() {
+  ++server_.statistics.protocol_errors;
+  client_.begin_command();
+  std::string reply;
+  codec::RespWriter(reply, client_.protocol).error("ERR " + request_.parser.error_text());
+  server_.statistics.count_error(reply);
+  client_.close_after_reply = true;
+  pipeline_.reply_in_turn(reply);
+}
+
+void Connection::check_time(base::Instant now) {
+  if (!socket_.is_open()) {
+    return;
+  }
+  const Options& options = server_.options;
+  const ConnectionLimits& limits = options.connection;
+  if (client_.open != nullptr) {
+    client_.open->fail_if_overdue(now);
+  }
+  if (!server_.pause.is_on()) {
+    end_pause();  // the switch of a database is not awaited for ever
+  }
+  read_on_if_possible();  // a queue that was never above the stream's own mark tells nobody
+  // A client may write for long before it reads.
+  const bool stalled = socket_.pending_bytes() > 0 && now - last_progress() >= limits.output_stall;
+  const bool starved = !blocking_.is_blocked() && socket_.check_starved(now);
+  const bool idle = options.idle_max > base::Duration() && pipeline_.slots().empty() &&
+                    !share_->waits() && !is_paused_ && !client_.is_monitor &&
+                    !client_.subscriptions.any() && now - client_.last_active >= options.idle_max;
+  const bool anonymous =
+      !client_.authenticated && now - client_.connected_at >= limits.authentication_max;
+  if (stalled || starved || idle || anonymous || !may_stay_connected(server_, client_)) {
+    ++server_.statistics.connections_cut;
+    cut();
+    return;
+  }
+  count_memory();
+  close_if_asked();
+}
+
+// To the moment: of two that read, the one that was looked at earlier must not seem the idler.
+base::Instant Connection::last_progress() {
+  if (socket_.pending_bytes() > 0) {
+    return std::max(client_.last_active, socket_.last_output_progress());
+  }
+  // Who waits for an answer cannot do anything.
+  return pipeline_.slots().empty() ? client_.last_active : server_.executor.now();
+}
+
+void Connection::cut_for_memory() {
+  ++server_.statistics.connections_cut;
+  cut();
+}
+
+void Connection::on_drained() {
+  count_memory();
+  close_if_asked();
+  read_on_if_possible();
+}
+
+void Connection::on_closed(const base::Error& /*reason*/) {
+  if (!socket_.is_open()) {
+    return;
+  }
+  if (blocking_.is_blocked() && blocking_.command().has_begun()) {
+    finish();  // whoever waits for an element must be there to take it
+    return;
+  }
+  if (blocking_.is_blocked()) {
+    blocking_.command().unblock(Unblock::as_timeout);
+  }
+  if (!pipeline_.slots().empty() && !jobs_.has_long_reply()) {
+    // The client may only have stopped sending, as `nc -N` does: it gets its answers.
+    client_.close_after_reply = true;
+    return;
+  }
+  finish();
+}
+
+void Connection::end_subscriptions() {
+  LocalContext context{.server = server_, .client = client_};
+  unsubscribe_all(context);
+  end_tracking(context);
+  server_.monitors.remove(client_);
+}
+
+void Connection::finish() {
+  socket_.mark_ended();
+  blocking_.abandon();
+  end_subscriptions();
+  jobs_.drop_long_reply();
+  share_.reset();
+  owner_.on_ended(client_.id);
+}
+
+void Connection::end_if_drained(bool grace_over) {
+  if (jobs_.has_long_reply() && jobs_.is_running() && pipeline_.slots().size() == 1) {
+    cut();  // it may take hours
+    return;
+  }
+  if (blocking_.is_blocked()) {
+    if (!blocking_.command().is_being_served()) {
+      close();  // without an answer: clients take it for a lost connection, and try elsewhere
+    }
+    return;
+  }
+  if (socket_.is_reading_stopped()) {
+    read_on_if_possible();  // what it holds is answered first
+    return;
+  }
+  if (socket_.is_open() && pipeline_.slots().empty() && socket_.pending_bytes() == 0 &&
+      (dispatcher_.has_refused() || grace_over)) {
+    close();
+  }
+}
+
+void Connection::give_up() {
+  if (!socket_.is_open()) {
+    return;
+  }
+  blocking_.cancel();
+  jobs_.drop_long_reply();
+  pipeline_.close_session();  // its calls end as cancelled
+  client_.open.reset();
+  if (socket_.is_open() && jobs_.is_running()) {
+    jobs_.abandon({base::ErrorCode::cancelled, "the node is shutting down"});
+  }
+  close();
+}
+
+void Connection::close() { end(false); }
+
+void Connection::cut() { end(true); }
+
+void Connection::kill() { end(socket_.pending_bytes() > kLeftToStreamMax); }
+
+void Connection::end(bool at_once) {
+  if (!socket_.is_open()) {
+    return;
+  }
+  if (at_once) {
+    socket_.abort();
+  } else {
+    flush();
+    if (!socket_.is_open()) {
+      return;  // the flush found too much output
+    }
+    socket_.close();
+  }
+  finish();
+}
+
+// Afterwards the connection may have ended.
+void Connection::flush() {
+  if (!socket_.is_open()) {
+    return;
+  }
+  if (!pipeline_.output().empty()) {
+    socket_.write(pipeline_.output());
+    if (socket_.pending_bytes() > server_.options.connection.output_bytes_max) {
+      ++server_.statistics.connections_cut;
+      cut();
+      return;
+    }
+  } else if (share_->bytes() == 0 && !client_.transaction.active && !jobs_.is_running()) {
+    return;
+  }
+  count_memory();
+}
+
+// Others, or this connection, may be cut for what it holds.
+void Connection::count_memory() {
+  std::size_t bytes = request_memory_ + socket_.pending_bytes() + client_.transaction.bytes +
+                      client_.subscriptions.bytes;
+  if (client_.open != nullptr) {
+    bytes += client_.open->held_bytes();
+  }
+  bytes += jobs_.held_bytes();
+  if (blocking_.is_blocked()) {
+    bytes += blocking_.command().held_bytes();
+  }
+  for (const WatchedKey& watched : client_.watched) {
+    bytes += sizeof(watched) + watched.key.size();
+  }
+  share_->hold(bytes);
+}
+
+void Connection::close_if_asked() {
+  // A stream that is closed sends on for a few seconds only, and nobody counts what it holds.
+  if (socket_.is_open() && client_.close_after_reply && pipeline_.slots().empty() &&
+      socket_.pending_bytes() <= (jobs_.has_long_reply() ? 0 : kLeftToStreamMax)) {
+    close();
+  }
+}
+
+void Connection::on_complete(Slot& slot, const base::Result<base::ByteView>& results) {
+  if (!socket_.is_open()) {
+    slot.done = true;  // recycled with the pipeline
+    return;
+  }
+  if (!results.has_value() && retry_.strand(slot, results.error())) {
+    return;
+  }
+  pipeline_.write_reply(slot, results);
+  end_slot(slot);
+}
+
+// Its reply is written, here or in its place.
+void Connection::end_slot(Slot& slot) {
+  slot.done = true;
+  pipeline_.take_finished();
+  if (blocking_.is_blocked()) {
+    blocking_.start_if_first();
+  }
+  if (!socket_.is_processing_input()) {
+    flush();
+    close_if_asked();
+    read_on_if_possible();
+  }
+}
+
+void Connection::resume_job() {
+  if (!socket_.is_open() || !jobs_.is_running()) {
+    return;
+  }
+  const base::Result<std::string>& results = jobs_.last_results();
+  if (results.has_value()) {
+    jobs_.resume();
+  } else {
+    retry_.strand_job(jobs_.last_command(), results.error());
+  }
+  flush();
+  close_if_asked();
+  read_on_if_possible();
+}
+
+}  // namespace ostraka::gateway::resp

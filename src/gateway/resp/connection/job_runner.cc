@@ -1,0 +1,182 @@
+#include "gateway/resp/connection/job_runner.h"
+
+#include "gateway/resp/connection/watched_keys.h"
+#include "gateway/resp/internal/databases.h"
+#include "gateway/resp/internal/errors.h"
+#include "gateway/resp/internal/handlers.h"
+#include "gateway/resp/internal/local.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// No piece is made while the client has so much to take.
+constexpr std::size_t kUntakenBytesMax = std::size_t{1} << 20;
+// Leaves about half of the reactor's time to everybody else.
+constexpr base::Duration kBetweenPieces = base::Duration::milliseconds(1);
+
+}  // namespace
+
+// Its completion only stores the results. The job continues in a turn of its own, so that no call
+// is submitted from within the completion of another.
+class JobRunner::JobCall final : public router::Call {
+ public:
+  explicit JobCall(JobRunner& runner) : runner_(runner) {}
+
+  void complete(const base::Result<base::ByteView>& results) override {
+    if (results.has_value()) {
+      results_ = std::string(*results);
+    } else {
+      results_ = std::unexpected(results.error());
+    }
+    if (!runner_.socket_.is_open()) {
+      return;
+    }
+    if (!results.has_value()) {
+      runner_.client_.note_failure(*this, results.error());
+    }
+    if (runner_.client_.has_session()) {
+      follow_session(runner_.server_, runner_.client_, *this, results);
+    }
+    runner_.server_.executor.post([weak = runner_.host_.weak_from_this()] {
+      if (const auto connection = weak.lock(); connection != nullptr) {
+        connection->resume_job();
+      }
+    });
+  }
+  [[nodiscard]] const base::Result<std::string>& results() const { return results_; }
+
+ private:
+  JobRunner& runner_;
+  base::Result<std::string> results_;
+};
+
+JobRunner::JobRunner(const ConnectionContext& context, CommandPipeline& pipeline)
+    : server_(context.server),
+      client_(context.client),
+      socket_(context.socket),
+      request_(context.request),
+      host_(context.host),
+      pipeline_(pipeline) {}
+
+JobRunner::~JobRunner() = default;
+
+base::ByteView JobRunner::last_command() const { return call_->command.view(); }
+
+const base::Result<std::string>& JobRunner::last_results() const { return call_->results(); }
+
+JobContext JobRunner::context_for(codec::RespWriter& reply) {
+  return {.server = server_, .client = client_, .call = pipeline_.builder(), .reply = reply};
+}
+
+void JobRunner::start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments words) {
+  Slot& slot = pipeline_.begin_slot(spec.id);
+  slot.started = server_.executor.now();
+  slot.request.keep(request_.bytes, request_.parser.arguments());
+  job_ = std::move(job);
+  slot_ = &slot;
+  deadline_ = slot.started + server_.options.call_deadline;
+  codec::RespWriter reply(slot.reply, slot.protocol);
+  JobContext context = context_for(reply);
+  advance(job_->start(context, words));
+}
+
+void JobRunner::advance(JobNext next) {
+  if (next == JobNext::more) {
+    wait_for_next_piece();
+    return;
+  }
+  if (next == JobNext::call) {
+    if (call_ == nullptr) {
+      call_ = std::make_unique<JobCall>(*this);
+    }
+    JobCall& call = *call_;
+    call.read_only = pipeline_.builder().is_read_only();
+    call.command = base::Buffer::take(pipeline_.builder().take());
+    call.consistency = job_->needs_latest() ? router::Consistency() : client_.consistency;
+    call.deadline = deadline_;
+    call.began = slot_->started;
+    client_.note_last(slot_->id, call);
+    if (slot_->id == CommandId::ostraka_commit) {  // its call says nothing of what it does
+      client_.last.read_only = !client_.open->may_have_written();
+      client_.last.is_of_snapshot = client_.open->is_snapshot();
+    }
+    (job_->calls_beside_open() ? pipeline_.session() : pipeline_.session_for(slot_->id))
+        .submit(call);
+    return;
+  }
+  Slot& slot = *slot_;
+  pipeline_.account(slot.id, slot.started, slot.reply, &slot);
+  slot.done = true;
+  job_.reset();
+  slot_ = nullptr;
+  request_.parser.set_unauthenticated(!client_.authenticated);
+  pipeline_.take_finished();
+}
+
+void JobRunner::resume() {
+  codec::RespWriter reply(slot_->reply, slot_->protocol);
+  JobContext context = context_for(reply);
+  advance(job_->resume(context, *call_->results()));
+}
+
+void JobRunner::abandon(const base::Error& error) {
+  slot_->is_stranded = false;
+  codec::RespWriter reply(slot_->reply, slot_->protocol);
+  JobContext context = context_for(reply);
+  job_->abandoned(context);
+  reply.error(error_reply(error, call_->read_only ? Effect::read_only : Effect::may_write));
+  advance(JobNext::done);
+}
+
+// A job writes to a database with its last call alone.
+void JobRunner::restart() {
+  Slot& slot = *slot_;
+  slot.reply.clear();
+  codec::RespWriter reply(slot.reply, slot.protocol);
+  JobContext context = context_for(reply);
+  job_->abandoned(context);
+  std::unique_ptr<Job> job = job_->give_back(client_);
+  job_ = job != nullptr ? std::move(job) : handler_of(slot.id).job();
+  client_.database = current_database(server_, client_.database);
+  codec::RespRequestParser request(server_.options.connection.requests);
+  static_cast<void>(request.parse(slot.request.as_it_came()));  // it has passed once
+  if (slot.id == CommandId::exec && abort_if_watched_key_moved(server_, client_)) {
+    reply.null_array();
+    advance(JobNext::done);
+  } else {
+    advance(job_->start(context, request.arguments()));
+  }
+}
+
+void JobRunner::wait_for_next_piece() {
+  if (pace_ == nullptr) {
+    pace_ = server_.executor.make_timer([this] { send_next_piece(); });
+  }
+  pace_->arm(server_.executor.now() + kBetweenPieces);
+}
+
+void JobRunner::send_next_piece() {
+  Slot& slot = *slot_;
+  if (!pipeline_.slots().is_first(slot) || socket_.pending_bytes() > kUntakenBytesMax) {
+    wait_for_next_piece();
+    return;
+  }
+  socket_.note_large_reply();
+  codec::RespWriter reply(pipeline_.output(), slot.protocol);
+  JobContext context = context_for(reply);
+  advance(job_->resume(context, {}));
+  host_.flush();
+  host_.close_if_asked();
+}
+
+// At once: the connection itself may outlive what its job reads from.
+void JobRunner::drop_long_reply() {
+  if (has_long_reply()) {
+    pace_->disarm();
+    job_.reset();
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,68 @@
+// Runs the job of a connection (job.h): submits its calls one at a time, and paces a streamed reply
+// (JobNext::more). No later request is parsed while a job runs.
+//
+// Threads: the server's reactor.
+#pragma once
+
+#include "gateway/resp/connection/command_pipeline.h"
+#include "gateway/resp/connection/connection_context.h"
+#include "gateway/resp/internal/job.h"
+#include "port/executor.h"
+
+#include <cstddef>
+#include <memory>
+#include <string>
+
+namespace ostraka::gateway::resp {
+
+class JobRunner {
+ public:
+  JobRunner(const ConnectionContext& context, CommandPipeline& pipeline);
+  ~JobRunner();
+  JobRunner(const JobRunner&) = delete;
+  JobRunner& operator=(const JobRunner&) = delete;
+
+  [[nodiscard]] bool is_running() const { return job_ != nullptr; }
+  // Of the running job.
+  [[nodiscard]] Slot* slot() const { return slot_; }
+  [[nodiscard]] base::Instant deadline() const { return deadline_; }
+  [[nodiscard]] std::size_t held_bytes() const { return is_running() ? job_->held_bytes() : 0; }
+
+  void start(const CommandSpec& spec, std::unique_ptr<Job> job, Arguments words);
+
+  // The call that completed last.
+  [[nodiscard]] base::ByteView last_command() const;
+  [[nodiscard]] const base::Result<std::string>& last_results() const;
+  // Continues the job after a successful call.
+  void resume();
+  // Ends the job and answers with the error.
+  void abandon(const base::Error& error);
+  // Runs the job again from its request, in the new keyspace of a migrated database.
+  void restart();
+
+  // Once a streamed reply has begun, nothing else is sent on the connection.
+  [[nodiscard]] bool has_long_reply() const { return pace_ != nullptr; }
+  void drop_long_reply();
+
+ private:
+  class JobCall;
+
+  [[nodiscard]] JobContext context_for(codec::RespWriter& reply);
+  void advance(JobNext next);
+  void wait_for_next_piece();
+  void send_next_piece();
+
+  ServerContext& server_;
+  ClientState& client_;
+  ClientSocket& socket_;
+  CurrentRequest& request_;
+  ConnectionHost& host_;
+  CommandPipeline& pipeline_;
+  std::unique_ptr<Job> job_;  // null: no job runs
+  Slot* slot_ = nullptr;
+  std::unique_ptr<JobCall> call_;
+  base::Instant deadline_;
+  std::unique_ptr<port::Timer> pace_;  // of a streamed reply
+};
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,49 @@
+// What a connection does while one of databases 0 to 15 migrates to another keyspace. A command
+// that the old keyspace rejected is "stranded": its slot stays in the pipeline, and the command is
+// sent to the new keyspace unless a later command has overtaken it.
+//
+// Threads: the server's reactor.
+#pragma once
+
+#include "gateway/resp/connection/command_pipeline.h"
+#include "gateway/resp/connection/connection_context.h"
+#include "gateway/resp/connection/job_runner.h"
+#include "port/executor.h"
+
+#include <cstdint>
+#include <memory>
+
+namespace ostraka::gateway::resp {
+
+class MigrationRetry {
+ public:
+  MigrationRetry(const ConnectionContext& context, CommandPipeline& pipeline, JobRunner& jobs);
+
+  // Switches the client to the current keyspace of its database. False: commands in flight may
+  // still have to be sent there first, so the next request must wait for them.
+  [[nodiscard]] bool follow_database();
+  // Whether the request must wait because a database that it may use is being switched.
+  [[nodiscard]] bool waits_for_switch(Arguments words) const;
+  void on_databases_changed();
+
+  // The call of the slot has failed. True: it will be retried. False: the error is its reply.
+  [[nodiscard]] bool strand(Slot& slot, const base::Error& error);
+  // The call of the running job has failed: the job is restarted later, or abandoned now.
+  void strand_job(base::ByteView command, const base::Error& error);
+
+ private:
+  [[nodiscard]] bool strand(Slot& slot, base::ByteView command, base::Instant deadline);
+  void send_stranded();
+
+  ServerContext& server_;
+  ClientState& client_;
+  const ClientSocket& socket_;
+  ConnectionHost& host_;
+  CommandPipeline& pipeline_;
+  JobRunner& jobs_;
+  std::uint64_t moves_seen_ = 0;  // DatabaseMoves::count() when the last command began
+  std::uint32_t stranded_ = 0;    // slots
+  std::unique_ptr<port::Timer> stranded_timer_;
+};
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,48 @@
+#include "gateway/resp/connection/push_sender.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+
+PushSender::PushSender(const ConnectionContext& context, CommandPipeline& pipeline,
+                       const JobRunner& jobs)
+    : server_(context.server),
+      client_(context.client),
+      socket_(context.socket),
+      host_(context.host),
+      pipeline_(pipeline),
+      jobs_(jobs) {}
+
+// Replies are written whole, so a message fits between any two.
+void PushSender::push(base::ByteView message) {
+  if (!socket_.is_open() || jobs_.has_long_reply()) {
+    return;
+  }
+  pipeline_.output().append(message);
+  if (socket_.is_processing_input() || std::exchange(is_flush_posted_, true)) {
+    return;
+  }
+  // The connection owns this object, so `this` is valid while the weak pointer can be locked.
+  server_.executor.post_end_of_turn([this, weak = host_.weak_from_this()] {
+    if (const auto connection = weak.lock(); connection != nullptr) {
+      is_flush_posted_ = false;
+      connection->flush();
+    }
+  });
+}
+
+bool PushSender::on_line(base::ByteView line) {
+  const std::size_t waiting = pipeline_.output().size() + socket_.pending_bytes();
+  if (waiting + line.size() > server_.options.connection.monitor_bytes_max) {
+    return false;
+  }
+  push(line);
+  return true;
+}
+
+void PushSender::on_late() {
+  ++server_.statistics.connections_cut;
+  host_.cut();
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,35 @@
+// Sends what a client did not request: pub/sub messages, MONITOR lines and invalidations.
+//
+// Threads: the server's reactor.
+#pragma once
+
+#include "gateway/resp/channels.h"
+#include "gateway/resp/connection/command_pipeline.h"
+#include "gateway/resp/connection/connection_context.h"
+#include "gateway/resp/connection/job_runner.h"
+#include "gateway/resp/internal/monitors.h"
+
+namespace ostraka::gateway::resp {
+
+class PushSender final : public ChannelListener, public Watcher {
+ public:
+  PushSender(const ConnectionContext& context, CommandPipeline& pipeline, const JobRunner& jobs);
+
+  // All messages of one turn are flushed together at its end.
+  void push(base::ByteView message);
+
+  void on_message(ChannelMessage& message) override { push(message.encoded(client_.protocol)); }
+  [[nodiscard]] bool on_line(base::ByteView line) override;
+  void on_late() override;
+
+ private:
+  ServerContext& server_;
+  const ClientState& client_;
+  const ClientSocket& socket_;
+  ConnectionHost& host_;
+  CommandPipeline& pipeline_;
+  const JobRunner& jobs_;
+  bool is_flush_posted_ = false;
+};
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,59 @@
+#include "gateway/resp/connection/slow_commands.h"
+
+#include "codec/operation.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// As slow_log_words() gives them.
+std::string request_of(const SlowCommand& command) {
+  const Slot* const slot = command.slot;
+  if (slot == nullptr) {
+    return slow_log_words(command.current_request);
+  }
+  if (!slot->request.empty()) {
+    return slot->request.words();
+  }
+  const CommandSpec& spec = spec_of(slot->id);
+  std::string name(spec.name);
+  std::ranges::transform(name, name.begin(), [](char c) {
+    return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  });
+  std::vector<base::ByteView> words = {name};
+  codec::CommandReader operations(slot->command.view());
+  codec::Operation operation;
+  if (has_keys(spec) && operations.next(operation).value_or(false)) {
+    words.push_back(operation.key);
+    if (slot->id == CommandId::set) {
+      words.push_back(operation.value);
+    }
+  }
+  return slow_log_words(words);
+}
+
+}  // namespace
+
+void note_slow_command(ServerContext& server, const ClientState& client,
+                       const SlowCommand& command) {
+  const base::Duration took = command.took;
+  const Options& options = server.options;
+  const std::int64_t now = server.executor.wall_now().as_milliseconds() / 1000;
+  if (took >= options.latency_event_from) {
+    server.latency_events.add(has_flag(spec_of(command.id), "fast") ? "fast-command" : "command",
+                              {.unix_seconds = now, .milliseconds = took.as_milliseconds()});
+  }
+  if (took >= options.slow_log_from) {
+    server.slow_log.add({.unix_seconds = now,
+                         .microseconds = took.as_microseconds(),
+                         .words = request_of(command),
+                         .address = client.address,
+                         .name = client.name},
+                        options.slow_log_entries_max);
+  }
+}
+
+}  // namespace ostraka::gateway::resp
