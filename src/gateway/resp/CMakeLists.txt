@@ -124,6 +124,7 @@ ostraka_module(
     session_token.cc
     statistics.cc
     stored_code.cc
+    types/hash/encode_hash.cc
   HEADERS
     channels.h
     cluster_view.h

@@ -1,4 +1,4 @@
-// What hashes and sets have in common, and hashes.
+// Commands that hashes, sets and sorted sets share: get, remove, count, list, sample and scan.
 #include "codec/collection.h"
 #include "codec/element_cursor.h"
 #include "codec/resp_number.h"
@@ -40,9 +40,10 @@ bool read_count(base::ByteView word, std::int64_t& count, Plan& plan) {
   return true;
 }
 
-// An operation with the words behind the key; each `step`-th is a name.
-bool add_named(const EncodeContext& context, Arguments words, std::size_t step, Operation operation,
-               Plan& plan) {
+}  // namespace
+
+bool add_element_operation(const EncodeContext& context, Arguments words, std::size_t step,
+                           Operation operation, Plan& plan) {
   constexpr std::size_t kFirst = 2;
   std::string list;
   for (std::size_t i = kFirst; i < words.size(); ++i) {
@@ -59,25 +60,8 @@ bool add_named(const EncodeContext& context, Arguments words, std::size_t step, 
   return true;
 }
 
-}  // namespace
-
-bool encode_hset(const EncodeContext& context, Arguments words, Plan& plan) {
-  if (words.size() % 2 != 0) {
-    return plan.fail(wrong_arity(spec_of(context.command).name));
-  }
-  if (context.command == CommandId::hmset) {
-    plan.render_as(Render::all_ok);
-  }
-  const std::uint32_t flags = context.command == CommandId::hsetnx ? codec::kElementAbsent : 0;
-  return add_named(context, words, 2, {.code = OpCode::element_put, .flags = flags}, plan);
-}
-
-bool encode_sadd(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_named(context, words, 1, {.code = OpCode::element_put}, plan);
-}
-
 bool encode_element_remove(const EncodeContext& context, Arguments words, Plan& plan) {
-  return add_named(context, words, 1, {.code = OpCode::element_remove}, plan);
+  return add_element_operation(context, words, 1, {.code = OpCode::element_remove}, plan);
 }
 
 bool encode_element_get(const EncodeContext& context, Arguments words, Plan& plan) {
@@ -93,7 +77,8 @@ bool encode_element_get(const EncodeContext& context, Arguments words, Plan& pla
   } else if (command != CommandId::hget && command != CommandId::hmget) {
     flags |= codec::kElementPresence;
   }
-  return add_named(context, words, 1, {.code = OpCode::element_get, .flags = flags}, plan);
+  return add_element_operation(context, words, 1, {.code = OpCode::element_get, .flags = flags},
+                               plan);
 }
 
 bool encode_element_count(const EncodeContext& context, Arguments words, Plan& plan) {
@@ -118,22 +103,6 @@ bool encode_element_all(const EncodeContext& context, Arguments words, Plan& pla
             .keyspace = context.keyspace,
             .flags = flags_for(type_of(context.command), flags),
             .key = words[1]});
-  return true;
-}
-
-bool encode_hincrby(const EncodeContext& context, Arguments words, Plan& plan) {
-  const auto number = codec::parse_resp_integer(words[3]);
-  if (!number) {
-    return plan.fail(text::kNotInteger);
-  }
-  if (words[2].size() > kElementNameMax) {
-    return plan.fail(text::kNameTooLong);
-  }
-  plan.add({.code = OpCode::hash_increment,
-            .keyspace = context.keyspace,
-            .number = *number,
-            .key = words[1],
-            .key2 = words[2]});
   return true;
 }
 

@@ -30,6 +30,10 @@ std::uint32_t combination_of(CommandId command) {
 
 }  // namespace
 
+bool encode_sadd(const EncodeContext& context, Arguments words, Plan& plan) {
+  return add_element_operation(context, words, 1, {.code = OpCode::element_put}, plan);
+}
+
 bool encode_spop(const EncodeContext& context, Arguments words, Plan& plan) {
   std::uint32_t flags = codec::kElementAlone;
   std::int64_t count = 0;

@@ -163,4 +163,9 @@ enum class TimeBase : std::uint8_t { relative, absolute };
 [[nodiscard]] std::optional<std::int64_t> deadline_from(std::int64_t number, TimeUnit unit,
                                                         TimeBase base, std::int64_t now_ms);
 
+// Adds an operation on the collection words[1], with all later arguments as its value. Every
+// `step`-th argument is an element name, whose length is checked.
+[[nodiscard]] bool add_element_operation(const EncodeContext& context, Arguments words,
+                                         std::size_t step, codec::Operation operation, Plan& plan);
+
 }  // namespace ostraka::gateway::resp
