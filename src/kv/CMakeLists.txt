@@ -16,7 +16,6 @@ ostraka_module(
     internal/event_names.cc
     internal/extent.cc
     internal/field_deadlines.cc
-    internal/field_operations.cc
     internal/kept_flush.cc
     internal/former_key.cc
     internal/former_rows.cc
@@ -27,7 +26,6 @@ ostraka_module(
     internal/past_reads.cc
     internal/past_rows.cc
     internal/past_view.cc
-    internal/gate_operations.cc
     internal/gate_pieces_of.cc
     internal/gate_put_piece.cc
     internal/gates.cc
@@ -42,16 +40,13 @@ ostraka_module(
     internal/pending.cc
     internal/places.cc
     internal/random_members.cc
-    internal/range_operations.cc
     internal/ranks.cc
     internal/record_cache.cc
     internal/row_cache.cc
     internal/row_walk.cc
     internal/register_operations.cc
     internal/registers.cc
-    internal/script_operations.cc
     internal/sessions.cc
-    internal/set_operations.cc
     internal/sorted_combine.cc
     internal/sorted_operations.cc
     internal/sorted_set.cc
@@ -63,7 +58,6 @@ ostraka_module(
     internal/steps_seal.cc
     internal/steps_unfinished.cc
     internal/state_hash.cc
-    internal/transfer_operations.cc
     internal/unwritten_replies.cc
     internal/trial_layer.cc
     internal/value_dump.cc
@@ -77,17 +71,27 @@ ostraka_module(
     internal/live_keys.cc
     internal/live_members.cc
     internal/stream.cc
-    internal/stream_claims.cc
     internal/stream_dump.cc
     internal/stream_group.cc
-    internal/stream_group_operations.cc
-    internal/stream_info.cc
     internal/stream_operations.cc
-    internal/stream_reads.cc
-    internal/write_operations.cc
     state/shard_meta.cc
     state/shard_part.cc
     state/write_buffer.cc
+    apply/script_operations.cc
+    keys/expiry.cc
+    keys/key_operations.cc
+    keys/key_transfers.cc
+    keys/scan_operations.cc
+    reshard/fence_operations.cc
+    types/hash/field_operations.cc
+    types/set/set_operations.cc
+    types/string/string_operations.cc
+    types/stream/stream_context.cc
+    types/stream/stream_entry_operations.cc
+    types/stream/stream_group_operations.cc
+    types/stream/stream_info.cc
+    types/stream/stream_pending_operations.cc
+    types/stream/stream_reads.cc
     key_count.cc
     dump.cc
     marks.cc
@@ -176,6 +180,22 @@ ostraka_module(
     state/shard_meta.h
     state/shard_part.h
     state/write_buffer.h
+    apply/limits.h
+    apply/script_operations.h
+    keys/expiry.h
+    keys/key_operations.h
+    keys/key_transfers.h
+    keys/scan_operations.h
+    reshard/fence_operations.h
+    types/hash/field_operations.h
+    types/set/set_operations.h
+    types/string/string_operations.h
+    types/stream/stream_context.h
+    types/stream/stream_entry_operations.h
+    types/stream/stream_group_operations.h
+    types/stream/stream_info.h
+    types/stream/stream_pending_operations.h
+    types/stream/stream_reads.h
   DEPS base model port protocol/core codec rdb versioned
   TESTS
     allocation_test.cc

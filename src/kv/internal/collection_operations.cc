@@ -71,8 +71,7 @@ bool fits_type(const codec::Operation& operation) {
 
 }  // namespace
 
-bool CollectionOperations::refuses_names(const Operation& operation, std::size_t step,
-                                         Writer& out) {
+bool refuses_names(const codec::Operation& operation, std::size_t step, codec::ResultWriter& out) {
   ListReader items(operation.value);
   base::ByteView item;
   std::size_t count = 0;
@@ -88,7 +87,7 @@ bool CollectionOperations::refuses_names(const Operation& operation, std::size_t
   return !is_good || !fits;
 }
 
-bool CollectionOperations::accepts(Found found, Writer& out) {
+bool accepts_type(Found found, codec::ResultWriter& out) {
   if (found == Found::other_type) {
     out.failure(Failure::wrong_type);
   }
@@ -111,12 +110,6 @@ base::Status CollectionOperations::perform(const Operation& operation, model::Lo
       {OpCode::element_random, &CollectionOperations::random},
       {OpCode::element_take, &CollectionOperations::take},
       {OpCode::hash_increment, &CollectionOperations::hash_increment},
-      {OpCode::field_deadlines, &CollectionOperations::field_deadlines},
-      {OpCode::field_expire, &CollectionOperations::field_expire},
-      {OpCode::field_put, &CollectionOperations::field_put},
-      {OpCode::set_combine, &CollectionOperations::combine},
-      {OpCode::set_store, &CollectionOperations::store},
-      {OpCode::set_move, &CollectionOperations::move},
       {OpCode::type_of, &CollectionOperations::type_of},
       {OpCode::encoding_of, &CollectionOperations::encoding_of},
       {OpCode::memory_of, &CollectionOperations::memory_of},
@@ -127,8 +120,25 @@ base::Status CollectionOperations::perform(const Operation& operation, model::Lo
   }
   index_ = index;
   const auto* const row = std::ranges::find(kRows, operation.code, &Row::code);
-  OSTRAKA_ASSERT(row != std::end(kRows), "an operation that the parser knows");
-  return (this->*row->perform)(operation, out);
+  return row != std::end(kRows) ? (this->*row->perform)(operation, out) : delegate(operation, out);
+}
+
+base::Status CollectionOperations::delegate(const Operation& operation, Writer& out) {
+  switch (operation.code) {
+    case OpCode::field_deadlines:
+      return fields_.field_deadlines(operation, out);
+    case OpCode::field_expire:
+      return fields_.field_expire(operation, index_, out);
+    case OpCode::field_put:
+      return fields_.field_put(operation, index_, out);
+    case OpCode::set_combine:
+      return sets_.combine(operation, out);
+    case OpCode::set_store:
+      return sets_.store(operation, index_, out);
+    default:
+      OSTRAKA_ASSERT(operation.code == OpCode::set_move, "an operation that the parser knows");
+      return sets_.move(operation, index_, out);
+  }
 }
 
 base::Status CollectionOperations::type_of(const Operation& operation, Writer& out) {
@@ -208,7 +218,7 @@ base::Status CollectionOperations::encoding_of(const Operation& operation, Write
 base::Status CollectionOperations::count(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
-  if (accepts(found, out)) {
+  if (accepts_type(found, out)) {
     OSTRAKA_ASSIGN(const std::uint64_t size, found == Found::present ? collection.size() : 0);
     out.integer(static_cast<std::int64_t>(size));
   }
@@ -218,7 +228,7 @@ base::Status CollectionOperations::count(const Operation& operation, Writer& out
 base::Status CollectionOperations::get(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   items_.clear();
@@ -256,7 +266,7 @@ base::Status CollectionOperations::get(const Operation& operation, Writer& out) 
 base::Status CollectionOperations::all(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   if (found == Found::absent) {
@@ -299,7 +309,7 @@ base::Status CollectionOperations::all(const Operation& operation, Writer& out) 
 base::Status CollectionOperations::scan(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   items_.clear();
@@ -338,7 +348,7 @@ base::Status CollectionOperations::scan(const Operation& operation, Writer& out)
 base::Status CollectionOperations::random(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.open(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   const bool alone = has_flag(operation, codec::kElementAlone);
@@ -373,7 +383,7 @@ base::Status CollectionOperations::put(const Operation& operation, Writer& out) 
   }
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.edit(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   const auto deadline =
@@ -400,7 +410,7 @@ base::Status CollectionOperations::put(const Operation& operation, Writer& out) 
 base::Status CollectionOperations::remove(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.edit(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   std::int64_t removed = 0;
@@ -420,7 +430,7 @@ base::Status CollectionOperations::remove(const Operation& operation, Writer& ou
 base::Status CollectionOperations::take(const Operation& operation, Writer& out) {
   LiveMembers collection(keys_, type_in(operation.flags));
   OSTRAKA_ASSIGN(const Found found, collection.edit(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   const bool alone = has_flag(operation, codec::kElementAlone);
@@ -456,7 +466,7 @@ base::Status CollectionOperations::hash_increment(const Operation& operation, Wr
   }
   LiveMembers hash(keys_, DataType::hash);
   OSTRAKA_ASSIGN(const Found found, hash.edit(operation.keyspace, operation.key));
-  if (!accepts(found, out)) {
+  if (!accepts_type(found, out)) {
     return {};
   }
   OSTRAKA_ASSIGN(const auto present, hash.find(operation.key2));

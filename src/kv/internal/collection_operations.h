@@ -12,6 +12,8 @@
 #include "kv/internal/collection.h"
 #include "kv/internal/live_keys.h"
 #include "kv/internal/live_members.h"
+#include "kv/types/hash/field_operations.h"
+#include "kv/types/set/set_operations.h"
 
 #include <cstdint>
 #include <set>
@@ -23,6 +25,13 @@ namespace ostraka::kv {
 // Names are parts of keys of the engine.
 inline constexpr std::size_t kElementNameMax = std::size_t{64} << 10;
 
+// False if the key has another type; the error reply is then written.
+[[nodiscard]] bool accepts_type(Collection::Found found, codec::ResultWriter& out);
+// True if the list of names is malformed or empty, or a name is too long; the error reply is then
+// written. Every `step`-th item of the list is a name.
+[[nodiscard]] bool refuses_names(const codec::Operation& operation, std::size_t step,
+                                 codec::ResultWriter& out);
+
 class CollectionOperations {
  public:
   explicit CollectionOperations(LiveKeys& keys) : keys_(keys) {}
@@ -33,23 +42,14 @@ class CollectionOperations {
                                      codec::ResultWriter& out);
   // Of check_element.
   [[nodiscard]] base::Result<bool> holds(const codec::Operation& guard);
-  // Of remove_expired, when the key stays.
-  [[nodiscard]] base::Status remove_expired_fields(const codec::Operation& operation,
-                                                   model::LogIndex index);
-  // For WATCH and guards: that of its last write, and another one with each field that has expired.
-  [[nodiscard]] base::Result<std::uint64_t> version_of_hash(const codec::Operation& operation,
-                                                            std::uint64_t written);
 
  private:
   using Operation = codec::Operation;
   using Writer = codec::ResultWriter;
   using Names = std::set<std::string, std::less<>>;
 
-  // False, with the answer written, when the key has another type.
-  static bool accepts(Collection::Found found, Writer& out);
-  // True, likewise, when the names are no list, none at all, or too long. Each `step`-th item is
-  // one.
-  static bool refuses_names(const Operation& operation, std::size_t step, Writer& out);
+  // Operations that exist only for hash fields or only for sets.
+  [[nodiscard]] base::Status delegate(const Operation& operation, Writer& out);
 
   [[nodiscard]] base::Status type_of(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status encoding_of(const Operation& operation, Writer& out);
@@ -64,21 +64,9 @@ class CollectionOperations {
   [[nodiscard]] base::Status take(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status hash_increment(const Operation& operation, Writer& out);
 
-  // field_operations.cc
-  [[nodiscard]] base::Status field_deadlines(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status field_expire(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status field_put(const Operation& operation, Writer& out);
-
-  // set_operations.cc
-  [[nodiscard]] base::Status combine(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status store(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status move(const Operation& operation, Writer& out);
-  enum class Combined : std::uint8_t { done, wrong_type, too_many };
-  [[nodiscard]] base::Result<Combined> combine(const Operation& operation,
-                                               const std::vector<base::ByteView>& keys,
-                                               std::vector<std::string>& members);
-
   LiveKeys& keys_;
+  FieldOperations fields_{keys_};
+  SetOperations sets_{keys_};
   model::LogIndex index_;
   std::string items_;
 };

@@ -4,13 +4,10 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "codec/transaction.h"
-#include "kv/internal/lifetime.h"
+#include "kv/internal/gate_pieces.h"
 #include "kv/internal/past_operations.h"
 #include "kv/internal/past_reads.h"
 #include "kv/internal/value_operations.h"
-
-#include <algorithm>
-#include <limits>
 
 // Operations on collections are listed where they are.
 #pragma GCC diagnostic ignored "-Wswitch-enum"
@@ -53,7 +50,7 @@ base::Status Operations::perform_all(std::span<const Operation> operations, mode
 
 base::Status Operations::perform_watched(std::span<const Operation> operations, Writer& out) {
   KeyChanges& changes = state_.changes;
-  changes.begin_command(operations, index_.value(), in_script_);
+  changes.begin_command(operations, index_.value(), scripts_.is_replaying());
   // Of a key that is overwritten unseen nobody would know that it was there, or that its time was
   // over.
   const bool wants_ends = changes.wants(EventKind::expired) || changes.wants(EventKind::hash);
@@ -90,7 +87,7 @@ base::Result<const codec::Operation*> Operations::failing_guard(
     }
     if (operation.code == OpCode::check_element || operation.code == OpCode::check_keys) {
       OSTRAKA_ASSIGN(const bool holds, operation.code == OpCode::check_keys
-                                           ? has_keys(operation)
+                                           ? scans_.has_keys(operation)
                                            : collections_.holds(operation));
       if (!holds) {
         return &operation;
@@ -100,7 +97,8 @@ base::Result<const codec::Operation*> Operations::failing_guard(
     const bool by_version = operation.code == OpCode::check_version;
     Live live;
     OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-    OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
+    OSTRAKA_ASSIGN(const std::uint64_t version,
+                   key_operations_.version_of(operation, present, live));
     const bool holds =
         by_version ? version == static_cast<std::uint64_t>(operation.number) : !present;
     if (!holds) {
@@ -118,60 +116,65 @@ base::Status Operations::read(const Operation& operation, Writer& out) {
 base::Status Operations::perform(const Operation& operation, Writer& out) {
   switch (operation.code) {
     case OpCode::get:
-    case OpCode::exists:
     case OpCode::string_length:
+      return strings_.look_up(operation, out);
+    case OpCode::exists:
     case OpCode::deadline:
     case OpCode::key_version:
-      return look_up(operation, out);
+      return key_operations_.look_up(operation, out);
     case OpCode::get_range:
-      return get_range(operation, out);
+      return strings_.get_range(operation, out);
     case OpCode::scan:
     case OpCode::scan_reverse:
-      return scan(operation, out);
+      return scans_.scan(operation, out);
     case OpCode::count:
-      return count(operation, out);
+      return scans_.count(operation, out);
     case OpCode::random_key:
-      return random_key(operation, out);
+      return scans_.random_key(operation, out);
     case OpCode::log_time:
       out.integer(state_.log_time_of_read().as_milliseconds());
       return {};
     case OpCode::set:
-      return set(operation, out);
+      return strings_.set(operation, index_, out);
     case OpCode::remove:
-      return remove(operation, out);
+      return key_operations_.remove(operation, out);
     case OpCode::increment:
-      return increment(operation, out);
+      return strings_.increment(operation, index_, out);
     case OpCode::append:
-      return append(operation, out);
+      return strings_.append(operation, index_, out);
     case OpCode::set_range:
-      return set_range(operation, out);
+      return strings_.set_range(operation, index_, out);
     case OpCode::get_remove:
-      return get_remove(operation, out);
+      return strings_.get_remove(operation, out);
     case OpCode::expire_at:
-      return expire_at(operation, out);
+      return key_operations_.expire_at(operation, index_, out);
     case OpCode::persist:
-      return persist(operation, out);
+      return key_operations_.persist(operation, index_, out);
     case OpCode::get_expire:
-      return get_expire(operation, out);
+      return strings_.get_expire(operation, index_, out);
     case OpCode::rename:
-      return rename(operation, out);
+      return transfers_.rename(operation, index_, out);
     case OpCode::copy:
-      return copy(operation, out);
+      return transfers_.copy(operation, index_, out);
     case OpCode::flush_keyspace:
-      flush_keyspace(operation, out);
+      key_operations_.flush_keyspace(operation, out);
       return {};
     case OpCode::remove_expired:
-      return remove_expired(operation, out);
+      return key_operations_.remove_expired(operation, index_, out);
     case OpCode::set_for:
-      return set(from_now(operation, OpCode::set), out);
+      return strings_.set(with_absolute_expiry(state_, operation, OpCode::set), index_, out);
     case OpCode::expire_in:
-      return expire_at(from_now(operation, OpCode::expire_at), out);
+      return key_operations_.expire_at(with_absolute_expiry(state_, operation, OpCode::expire_at),
+                                       index_, out);
     case OpCode::get_expire_in:
-      return get_expire(from_now(operation, OpCode::get_expire), out);
+      return strings_.get_expire(with_absolute_expiry(state_, operation, OpCode::get_expire),
+                                 index_, out);
     case OpCode::set_gate:
+      return fences_.set_gate(operation, scripts_.is_replaying(), out);
     case OpCode::pieces_of:
+      return tell_pieces(keys_, operation, out);
     case OpCode::put_piece:
-      return perform_for_mover(operation, out);
+      return put_piece(keys_, operation, index_, out);
     case OpCode::check_version:
     case OpCode::check_element:
     case OpCode::check_keys:
@@ -187,7 +190,7 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
 // On bits and collections, and what scripts did.
 base::Status Operations::perform_other(const Operation& operation, Writer& out) {
   if (operation.code == OpCode::script_done) {
-    return script_done(operation, out);
+    return scripts_.replay(operation, index_, out);
   }
   // The leader's replica runs the one, and the others have their places in a command (steps.h).
   if (operation.code == OpCode::run_script || codec::is_step(operation.code) ||
@@ -210,10 +213,10 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
     return {};
   }
   if (operation.code == OpCode::refuse) {
-    return refuse(operation, out);
+    return key_operations_.refuse(operation, out);
   }
   if (operation.code == OpCode::swap_keyspaces) {
-    swap_keyspaces(operation, out);
+    key_operations_.swap_keyspaces(operation, index_, out);
     return {};
   }
   if (BitOperations::has(operation.code)) {
@@ -232,110 +235,6 @@ base::Status Operations::perform_other(const Operation& operation, Writer& out) 
     return streams_.perform(operation, index_, out);
   }
   return collections_.perform(operation, index_, out);
-}
-
-base::Result<std::uint64_t> Operations::version_of(const Operation& operation, bool present,
-                                                   const Live& live) {
-  if (!present) {
-    return 0;
-  }
-  const std::uint64_t written =
-      std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
-  const bool changes_with_time =
-      live.type == static_cast<std::uint8_t>(codec::DataType::hash) && has_attributes(live.value);
-  return changes_with_time ? collections_.version_of_hash(operation, written) : written;
-}
-
-base::Result<bool> Operations::may_expire(model::KeyspaceId keyspace, base::ByteView key) {
-  Live live;
-  OSTRAKA_ASSIGN(const bool present, keys_.find(keyspace, key, live));
-  return present && lifetime_of(live).due_ms != 0;
-}
-
-// A key that has expired has its version until it is removed.
-base::Result<std::int64_t> Operations::stamp_of(const Operation& operation) {
-  Live live;
-  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  if (!present) {
-    const std::uint64_t removal = state_.last_removal(keys_.selected_hash());
-    return -static_cast<std::int64_t>(std::max(live.version, removal));
-  }
-  // An entry has one version, and may write at several moments. What lies between them gets one
-  // that the key will never have: its guard must not take the later value for the one it saw.
-  if (state_.is_changed_later) {
-    const std::uint64_t written =
-        std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
-    OSTRAKA_ASSIGN(const bool is_between, state_.is_changed_later(keys_.selected(), written));
-    if (is_between) {
-      return std::numeric_limits<std::int64_t>::max();
-    }
-  }
-  OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
-  return static_cast<std::int64_t>(version);
-}
-
-// What one key tells about itself.
-base::Status Operations::look_up(const Operation& operation, Writer& out) {
-  Live live;
-  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  const bool needs_string =
-      operation.code == OpCode::get || operation.code == OpCode::string_length;
-  if (needs_string && present && live.type != 0) {
-    out.failure(Failure::wrong_type);
-  } else if (operation.code == OpCode::get) {
-    present ? out.bytes(live.value) : out.nil();
-  } else if (operation.code == OpCode::exists) {
-    out.integer(present ? 1 : 0);
-  } else if (operation.code == OpCode::string_length) {
-    out.integer(present ? static_cast<std::int64_t>(live.value.size()) : 0);
-  } else if (operation.code == OpCode::deadline) {
-    const std::int64_t deadline = live.deadline_ms == 0 ? -1 : live.deadline_ms;
-    out.integer(present ? deadline : -2);
-  } else {
-    OSTRAKA_ASSERT(operation.code == OpCode::key_version, "the fifth of five");
-    OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
-    out.integer(static_cast<std::int64_t>(version));
-  }
-  return {};
-}
-
-// An error of the command itself, which is told only where the key would have been looked at.
-base::Status Operations::refuse(const Operation& operation, Writer& out) {
-  Live live;
-  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  if (present && live.type != static_cast<std::uint8_t>(codec::type_in(operation.flags))) {
-    out.failure(Failure::wrong_type);
-  } else if (present || (operation.flags & codec::kRefuseAbsent) != 0) {
-    out.failure(Failure::refused, operation.value);
-  } else {
-    out.integer(operation.number);
-  }
-  return {};
-}
-
-// Indexes are inclusive, negative ones count from the end; what lies outside is cut.
-base::Status Operations::get_range(const Operation& operation, Writer& out) {
-  Live live;
-  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
-  if (present && live.type != 0) {
-    out.failure(Failure::wrong_type);
-    return {};
-  }
-  const auto size = static_cast<std::int64_t>(present ? live.value.size() : 0);
-  std::int64_t start = operation.number;
-  std::int64_t end = operation.number2;
-  start = std::max<std::int64_t>(start < 0 ? start + size : start, 0);
-  end = std::max<std::int64_t>(end < 0 ? end + size : end, 0);
-  end = std::min(end, size - 1);
-  const bool inverted =
-      operation.number < 0 && operation.number2 < 0 && operation.number > operation.number2;
-  if (inverted || start > end || size == 0) {
-    out.bytes({});
-    return {};
-  }
-  out.bytes(live.value.substr(static_cast<std::size_t>(start),
-                              static_cast<std::size_t>(end - start) + 1));
-  return {};
 }
 
 }  // namespace ostraka::kv

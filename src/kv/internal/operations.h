@@ -1,59 +1,37 @@
-// What each operation does and answers. Operation errors are results; a Status error means that the
-// engine failed and nothing more can be applied.
+// Executes commands: checks that the shard holds their keys and that their read-set checks pass,
+// then dispatches each operation to the class for its subject.
+//
+// A failed operation is a result. A Status error means that the engine failed and nothing more can
+// be applied. Threads: the shard's reactor.
 #pragma once
 
 #include "base/result.h"
 #include "codec/operation.h"
 #include "codec/result_value.h"
+#include "kv/apply/limits.h"
+#include "kv/apply/script_operations.h"
 #include "kv/internal/bit_operations.h"
 #include "kv/internal/collection_operations.h"
-#include "kv/internal/cursor.h"
 #include "kv/internal/list_operations.h"
 #include "kv/internal/live_keys.h"
 #include "kv/internal/register_operations.h"
 #include "kv/internal/sorted_operations.h"
 #include "kv/internal/stream_operations.h"
 #include "kv/key_count.h"
+#include "kv/keys/expiry.h"
+#include "kv/keys/key_operations.h"
+#include "kv/keys/key_transfers.h"
+#include "kv/keys/scan_operations.h"
+#include "kv/reshard/fence_operations.h"
+#include "kv/types/string/string_operations.h"
 #include "model/ids.h"
 
 #include <cstdint>
-#include <limits>
 #include <span>
 #include <string>
 #include <vector>
 
 namespace ostraka::kv {
-
-// As in Redis (proto-max-bulk-len).
-inline constexpr std::size_t kValueBytesMax = std::size_t{512} << 20;
-// What one log entry may write into values by append, set_range, rename and copy; beyond: too_long.
-inline constexpr std::size_t kEntryBytesMax = std::size_t{1} << 30;
-// Elements of collections that one operation looks at or writes: what takes longer would hold up
-// everything else.
-inline constexpr std::uint64_t kElementsMax = 1'000'000;
-// What one answer may have of them.
-inline constexpr std::size_t kAnswerBytesMax = std::size_t{128} << 20;
-// Bounds of one scan, one count, one random_key.
-inline constexpr std::size_t kScanKeysMax = 1'000;
-inline constexpr std::size_t kScanBytesMax = std::size_t{1} << 20;
-inline constexpr std::size_t kCountKeysMax = 100'000;
-inline constexpr std::size_t kRandomStepsMax = 100;
-
-// Whether the entry that is being applied may write a string of so many bytes, too.
-[[nodiscard]] inline bool may_write(const ShardState& state, std::size_t bytes) {
-  return bytes <= kValueBytesMax && state.buffer.pending.entry_bytes() + bytes <= kEntryBytesMax;
-}
-
-// Whether the conditions kExpireIf* hold for a key or a field; without a deadline `old_ms` is 0.
-[[nodiscard]] bool may_change_deadline(std::uint32_t flags, std::int64_t old_ms,
-                                       std::int64_t new_ms);
-
-struct CountLimits {
-  std::size_t keys = kCountKeysMax;
-  std::size_t bytes = std::numeric_limits<std::size_t>::max();  // of keys and values
-  base::ByteView end = {};  // position, exclusive; empty: to the last one
-  bool timed = true;        // ends when it has taken its time, too
-};
 
 // Takes a command apart. False: it is malformed. Errors: format_unknown.
 [[nodiscard]] inline base::Result<bool> decode_command(base::ByteView command,
@@ -78,7 +56,12 @@ class Operations {
   explicit Operations(ShardState& state)
       : state_(state),
         keys_(state),
-        cursor_(state),
+        strings_(keys_),
+        key_operations_(keys_),
+        transfers_(keys_),
+        scans_(state),
+        scripts_(*this),
+        fences_(state, key_operations_),
         bits_(keys_),
         registers_(keys_),
         collections_(keys_),
@@ -97,14 +80,20 @@ class Operations {
   [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
                                          model::LogIndex index, codec::ResultWriter& out);
   // Whether the key, or a field of it, has a deadline.
-  [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key);
+  [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key) {
+    return key_operations_.may_expire(keyspace, key);
+  }
   // What key_stamp says of the operation's key.
-  [[nodiscard]] base::Result<std::int64_t> stamp_of(const codec::Operation& operation);
+  [[nodiscard]] base::Result<std::int64_t> stamp_of(const codec::Operation& operation) {
+    return key_operations_.stamp_of(operation);
+  }
   // One read (codec::is_read) of what the shard holds.
   [[nodiscard]] base::Status read(const codec::Operation& operation, codec::ResultWriter& out);
   // As StateMachine::count_keys().
   [[nodiscard]] base::Result<std::size_t> count_keys(model::KeyspaceId keyspace, std::string& next,
-                                                     CountLimits limits, KeyCount& count);
+                                                     CountLimits limits, KeyCount& count) {
+    return scans_.count_keys(keyspace, next, limits, count);
+  }
 
  private:
   using Operation = codec::Operation;
@@ -117,57 +106,15 @@ class Operations {
   // The one place that knows what every operation does; codec knows which ones there are.
   [[nodiscard]] base::Status perform(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status perform_other(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status look_up(const Operation& operation, Writer& out);
-
-  [[nodiscard]] base::Status get_range(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status refuse(const Operation& operation, Writer& out);
-  // Whether a step of a walk may end for its time.
-  [[nodiscard]] bool is_timed(const Operation& operation, std::size_t keys_max) const;
-  [[nodiscard]] base::Status scan(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status count(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Result<bool> has_keys(const Operation& check);
-  [[nodiscard]] base::Status random_key(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status random_descent(model::KeyspaceId keyspace, std::uint64_t seed,
-                                            std::string& key);
-  [[nodiscard]] base::Result<bool> first_live(model::KeyspaceId keyspace, std::string& key);
-
-  [[nodiscard]] codec::Operation from_now(const codec::Operation& operation,
-                                          codec::OpCode code) const;
-  [[nodiscard]] base::Status set(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status set_conditional(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status remove(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status increment(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status append(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status set_range(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status get_remove(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status expire_at(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status persist(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status get_expire(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status rename(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status copy(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status remove_expired(const Operation& operation, Writer& out);
-  void flush_keyspace(const Operation& operation, Writer& out);
-  void swap_keyspaces(const Operation& operation, Writer& out);
-  // Of a database that moves (gate_operations.cc).
-  [[nodiscard]] base::Status perform_for_mover(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Status set_gate(const Operation& operation, Writer& out);
-  // As WATCH and guards see it; 0: the key is absent.
-  [[nodiscard]] base::Result<std::uint64_t> version_of(const Operation& operation, bool present,
-                                                       const Live& live);
-  // What a script did, command by command.
-  [[nodiscard]] base::Status script_done(const Operation& operation, Writer& out);
-  [[nodiscard]] base::Result<bool> move_value(const Operation& operation, Slot& from,
-                                              const Slot& to, std::string& value);
-  [[nodiscard]] base::Result<bool> copy_value(const Slot& from, const Slot& to, std::string& value);
-  [[nodiscard]] static bool refuses_type(bool live, const Slot& slot, Writer& out);
-
-  // Gives the key a deadline; one that has passed removes it.
-  void set_deadline(Slot& slot, std::int64_t deadline_ms);
-  [[nodiscard]] bool fits(std::size_t value_bytes, std::size_t more) const;
 
   ShardState& state_;
   LiveKeys keys_;
-  Cursor cursor_;
+  StringOperations strings_;
+  KeyOperations key_operations_;
+  KeyTransfers transfers_;
+  ScanOperations scans_;
+  ScriptOperations scripts_;
+  FenceOperations fences_;
   BitOperations bits_;
   RegisterOperations registers_;
   CollectionOperations collections_;
@@ -175,8 +122,6 @@ class Operations {
   ListOperations lists_;
   StreamOperations streams_;
   model::LogIndex index_;
-  std::string scan_items_;
-  bool in_script_ = false;
 };
 
 }  // namespace ostraka::kv

@@ -1,379 +1,70 @@
 #include "kv/internal/stream_operations.h"
 
 #include "base/assert.h"
-#include "codec/collection.h"
-#include "kv/internal/operations.h"
+#include "kv/types/stream/stream_entry_operations.h"
+#include "kv/types/stream/stream_group_operations.h"
+#include "kv/types/stream/stream_info.h"
+#include "kv/types/stream/stream_pending_operations.h"
+#include "kv/types/stream/stream_reads.h"
 
 #include <algorithm>
 #include <iterator>
-#include <limits>
 
 namespace ostraka::kv {
 
-using codec::Failure;
 using codec::OpCode;
-using codec::StreamId;
 
 namespace {
 
-// What Redis keeps in one piece, and removes as a whole where the length matters nearly.
-constexpr std::uint64_t kEntriesPerPiece = 100;
-
-bool are_fields(base::ByteView list) {
-  return !list.empty() && codec::is_list(list) && codec::count_items(list) % 2 == 0;
-}
-
-// The id that a new entry was given; none: it is made.
-std::optional<StreamId> given_id(const codec::Operation& operation) {
-  const std::size_t trimming =
-      has_option(operation, codec::kStreamTrimId) ? codec::kStreamIdBytes : 0;
-  return operation.key2.size() > trimming ? std::optional(codec::decode_stream_id(operation.key2))
-                                          : std::nullopt;
-}
-
-bool are_ids_of_add(const codec::Operation& operation) {
-  const std::size_t trimming =
-      has_option(operation, codec::kStreamTrimId) ? codec::kStreamIdBytes : 0;
-  const std::size_t size = operation.key2.size();
-  return size == trimming || size == trimming + codec::kStreamIdBytes;
-}
-
-// Nothing: there is none above the last one.
-std::optional<StreamId> id_of_new(const codec::Operation& operation, StreamId last,
-                                  std::int64_t now_ms) {
-  const std::optional<StreamId> given = given_id(operation);
-  if (!given.has_value()) {
-    const auto ms = static_cast<std::uint64_t>(std::max<std::int64_t>(now_ms, 0));
-    return ms > last.ms ? StreamId{.ms = ms, .number = 0} : codec::next_id(last);
-  }
-  if (!has_option(operation, codec::kStreamMakeNumber)) {
-    return given;
-  }
-  if (given->ms != last.ms) {
-    return StreamId{.ms = given->ms, .number = 0};
-  }
-  return last.number == codec::kStreamNumberMax ? std::nullopt : codec::next_id(last);
-}
-
-// How many of the oldest entries go: a million at most at a time.
-base::Result<std::uint64_t> excess_of(const Stream& stream, const codec::Operation& operation) {
-  std::uint64_t count = 0;
-  if (has_option(operation, codec::kStreamTrimLength)) {
-    const auto length = static_cast<std::uint64_t>(std::max<std::int64_t>(operation.number, 0));
-    count = stream.size() - std::min(stream.size(), length);
-  } else if (has_option(operation, codec::kStreamTrimId)) {
-    const base::ByteView lowest =
-        operation.key2.substr(operation.key2.size() - codec::kStreamIdBytes);
-    OSTRAKA_ASSIGN(count, stream.count_below(codec::decode_stream_id(lowest), kElementsMax));
-  }
-  if (has_option(operation, codec::kStreamTrimNearly)) {
-    count -= count == stream.size() ? 0 : count % kEntriesPerPiece;
-    const auto limit = static_cast<std::uint64_t>(std::max<std::int64_t>(operation.number2, 0));
-    if (limit != 0 && count > limit) {
-      count = limit - limit % kEntriesPerPiece;
-    }
-  }
-  return std::min(count, kElementsMax);
+template <typename Subject,
+          base::Status (Subject::*method)(const codec::Operation&, codec::ResultWriter&)>
+base::Status run_on(StreamContext context, const codec::Operation& operation,
+                    codec::ResultWriter& out) {
+  Subject subject(context);
+  return (subject.*method)(operation, out);
 }
 
 }  // namespace
 
-void EntryList::add(StreamId id, base::ByteView fields) {
-  codec::ResultWriter out(encoded_);
-  out.array(2);
-  out.bytes(codec::text_of(id));
-  out.array(codec::count_items(fields));
-  codec::ListReader items(fields);
-  for (base::ByteView item; items.next(item);) {
-    out.bytes(item);
-  }
-  ++count_;
-}
-
-void EntryList::add_id(StreamId id) {
-  codec::ResultWriter(encoded_).bytes(codec::text_of(id));
-  ++count_;
-}
-
-void EntryList::add_removed(StreamId id) {
-  codec::ResultWriter out(encoded_);
-  out.array(2);
-  out.bytes(codec::text_of(id));
-  out.nil();
-  ++count_;
-}
-
-bool EntryList::is_full() const {
-  return encoded_.size() > kAnswerBytesMax || count_ >= kElementsMax;
-}
-
-void EntryList::write(codec::ResultWriter& out) const {
-  out.array(count_);
-  out.raw(encoded_);
-}
-
-std::string missing_group(base::ByteView key, base::ByteView group) {
-  std::string detail;
-  codec::append_item(detail, key);
-  codec::append_item(detail, group);
-  return detail;
-}
-
-bool are_stream_ids(base::ByteView bytes) { return bytes.size() % codec::kStreamIdBytes == 0; }
-
-base::Status StreamOperations::perform(const Operation& operation, model::LogIndex index,
-                                       Writer& out) {
+base::Status StreamOperations::perform(const codec::Operation& operation, model::LogIndex index,
+                                       codec::ResultWriter& out) {
   struct Row {
     OpCode code;
-    base::Status (StreamOperations::*perform)(const Operation&, Writer&);
+    base::Status (*perform)(StreamContext, const codec::Operation&, codec::ResultWriter&);
   };
   static constexpr Row kRows[] = {
-      {OpCode::stream_add, &StreamOperations::add},
-      {OpCode::stream_read_group, &StreamOperations::read_group},
-      {OpCode::stream_acknowledge, &StreamOperations::acknowledge},
-      {OpCode::stream_read, &StreamOperations::read},
-      {OpCode::stream_peek, &StreamOperations::peek},
-      {OpCode::stream_awaited, &StreamOperations::awaited},
-      {OpCode::stream_range, &StreamOperations::range},
-      {OpCode::stream_remove, &StreamOperations::remove},
-      {OpCode::stream_trim, &StreamOperations::trim},
-      {OpCode::stream_claim, &StreamOperations::claim},
-      {OpCode::stream_claim_idle, &StreamOperations::claim_idle},
-      {OpCode::stream_pending, &StreamOperations::pending},
-      {OpCode::stream_refuse, &StreamOperations::refuse},
-      {OpCode::stream_set_id, &StreamOperations::set_id},
-      {OpCode::stream_info, &StreamOperations::info},
-      {OpCode::stream_groups, &StreamOperations::groups},
-      {OpCode::stream_consumers, &StreamOperations::consumers},
-      {OpCode::stream_group_create, &StreamOperations::create_group},
-      {OpCode::stream_group_set, &StreamOperations::set_group},
-      {OpCode::stream_group_remove, &StreamOperations::remove_group},
-      {OpCode::stream_consumer_create, &StreamOperations::create_consumer},
-      {OpCode::stream_consumer_remove, &StreamOperations::remove_consumer},
+      {OpCode::stream_add, &run_on<StreamEntryOperations, &StreamEntryOperations::add>},
+      {OpCode::stream_read_group, &run_on<StreamReads, &StreamReads::read_group>},
+      {OpCode::stream_acknowledge,
+       &run_on<StreamGroupOperations, &StreamGroupOperations::acknowledge>},
+      {OpCode::stream_read, &run_on<StreamReads, &StreamReads::read>},
+      {OpCode::stream_peek, &run_on<StreamReads, &StreamReads::peek>},
+      {OpCode::stream_awaited, &run_on<StreamReads, &StreamReads::awaited>},
+      {OpCode::stream_range, &run_on<StreamEntryOperations, &StreamEntryOperations::range>},
+      {OpCode::stream_remove, &run_on<StreamEntryOperations, &StreamEntryOperations::remove>},
+      {OpCode::stream_trim, &run_on<StreamEntryOperations, &StreamEntryOperations::trim>},
+      {OpCode::stream_claim, &run_on<StreamPendingOperations, &StreamPendingOperations::claim>},
+      {OpCode::stream_claim_idle,
+       &run_on<StreamPendingOperations, &StreamPendingOperations::claim_idle>},
+      {OpCode::stream_pending, &run_on<StreamPendingOperations, &StreamPendingOperations::pending>},
+      {OpCode::stream_refuse, &run_on<StreamEntryOperations, &StreamEntryOperations::refuse>},
+      {OpCode::stream_set_id, &run_on<StreamEntryOperations, &StreamEntryOperations::set_id>},
+      {OpCode::stream_info, &run_on<StreamInfo, &StreamInfo::info>},
+      {OpCode::stream_groups, &run_on<StreamInfo, &StreamInfo::groups>},
+      {OpCode::stream_consumers, &run_on<StreamInfo, &StreamInfo::consumers>},
+      {OpCode::stream_group_create,
+       &run_on<StreamGroupOperations, &StreamGroupOperations::create_group>},
+      {OpCode::stream_group_set, &run_on<StreamGroupOperations, &StreamGroupOperations::set_group>},
+      {OpCode::stream_group_remove,
+       &run_on<StreamGroupOperations, &StreamGroupOperations::remove_group>},
+      {OpCode::stream_consumer_create,
+       &run_on<StreamGroupOperations, &StreamGroupOperations::create_consumer>},
+      {OpCode::stream_consumer_remove,
+       &run_on<StreamGroupOperations, &StreamGroupOperations::remove_consumer>},
   };
-  index_ = index;
   const auto* const row = std::ranges::find(kRows, operation.code, &Row::code);
   OSTRAKA_ASSERT(row != std::end(kRows), "an operation on streams");
-  return (this->*row->perform)(operation, out);
-}
-
-bool StreamOperations::is_there(Found found, const Operation& operation, Writer& out) {
-  if (found == Found::other_type) {
-    out.failure(Failure::wrong_type);
-  } else if (found == Found::absent) {
-    out.failure(Failure::no_such_key, missing_group(operation.key, operation.key2));
-  }
-  return found == Found::present;
-}
-
-base::Result<bool> StreamOperations::is_there(Found found, StreamGroup& group,
-                                              const Operation& operation, Writer& out) {
-  bool present = found == Found::present;
-  if (found == Found::other_type) {
-    out.failure(Failure::wrong_type);
-  } else if (!present) {
-    out.failure(Failure::no_such_key, missing_group(operation.key, group.name()));
-  } else {
-    OSTRAKA_ASSIGN(present, group.load());
-    if (!present) {
-      out.failure(Failure::no_such_group, missing_group(operation.key, group.name()));
-    }
-  }
-  return present;
-}
-
-base::Status StreamOperations::commit(Stream& stream) {
-  if (stream.head().left_behind > 0) {
-    OSTRAKA_TRY(StreamGroup::sweep(stream));
-  }
-  return stream.commit(index_);
-}
-
-// In an entry the same on every replica; a read's is later than what it sees.
-std::int64_t StreamOperations::now_ms() const {
-  return keys_.state().log_time_of_read().as_milliseconds();
-}
-
-base::Status StreamOperations::add(const Operation& operation, Writer& out) {
-  if (!are_fields(operation.value) || !are_ids_of_add(operation)) {
-    out.failure(Failure::bad_arguments);
-    return {};
-  }
-  Stream stream(keys_);
-  OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  if (found == Found::other_type) {
-    out.failure(Failure::wrong_type);
-    return {};
-  }
-  if (found == Found::absent && has_option(operation, codec::kStreamIfPresent)) {
-    out.nil();
-    return {};
-  }
-  const StreamId last = stream.head().last;
-  if (last == codec::kStreamIdMax) {
-    out.failure(Failure::no_more_ids);
-    return {};
-  }
-  const std::optional<StreamId> id = id_of_new(operation, last, now_ms());
-  if (!id.has_value() || *id <= last) {
-    out.failure(Failure::id_not_above);
-    return {};
-  }
-  OSTRAKA_TRY(stream.append(*id, operation.value));
-  OSTRAKA_ASSIGN(const std::uint64_t excess, excess_of(stream, operation));
-  OSTRAKA_TRY(stream.remove_oldest(excess));
-  OSTRAKA_TRY(commit(stream));
-  keys_.state().changes.note_trimmed(excess > 0);
-  out.bytes(codec::text_of(*id));
-  return {};
-}
-
-base::Status StreamOperations::trim(const Operation& operation, Writer& out) {
-  if (has_option(operation, codec::kStreamTrimId) &&
-      operation.key2.size() != codec::kStreamIdBytes) {
-    out.failure(Failure::bad_arguments);
-    return {};
-  }
-  Stream stream(keys_);
-  OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  if (found == Found::other_type) {
-    out.failure(Failure::wrong_type);
-    return {};
-  }
-  std::uint64_t excess = 0;
-  if (found == Found::present) {
-    OSTRAKA_ASSIGN(excess, excess_of(stream, operation));
-  }
-  if (excess > 0) {
-    OSTRAKA_TRY(stream.remove_oldest(excess));
-    OSTRAKA_TRY(commit(stream));
-  }
-  out.integer(static_cast<std::int64_t>(excess));
-  return {};
-}
-
-base::Status StreamOperations::remove(const Operation& operation, Writer& out) {
-  if (!are_stream_ids(operation.value)) {
-    out.failure(Failure::bad_arguments);
-    return {};
-  }
-  Stream stream(keys_);
-  OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  if (found == Found::other_type) {
-    out.failure(Failure::wrong_type);
-    return {};
-  }
-  std::int64_t removed = 0;
-  base::ByteView ids = found == Found::present ? operation.value : base::ByteView();
-  for (; !ids.empty(); ids.remove_prefix(codec::kStreamIdBytes)) {
-    OSTRAKA_ASSIGN(const bool was_there, stream.remove(codec::decode_stream_id(ids)));
-    removed += was_there ? 1 : 0;
-  }
-  if (removed > 0) {
-    OSTRAKA_TRY(commit(stream));
-  }
-  out.integer(removed);
-  return {};
-}
-
-base::Status StreamOperations::set_id(const Operation& operation, Writer& out) {
-  const std::size_t size = operation.key2.size();
-  if (size != codec::kStreamIdBytes && size != 2 * codec::kStreamIdBytes) {
-    out.failure(Failure::bad_arguments);
-    return {};
-  }
-  Stream stream(keys_);
-  OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  if (!is_there(found, operation, out)) {
-    return {};
-  }
-  const StreamId id = codec::decode_stream_id(operation.key2);
-  const bool sets_added = has_option(operation, codec::kStreamSetAdded);
-  const auto added = static_cast<std::uint64_t>(operation.number);
-  if (stream.size() > 0) {
-    const ElementWalk walk = stream.walk({}, codec::kStreamIdMax, Stream::Direction::reverse);
-    OSTRAKA_TRY(walk.status());
-    if (walk.valid() && id < codec::decode_stream_id(walk.key())) {
-      out.failure(Failure::id_below_entries);
-      return {};
-    }
-    if (sets_added && added < stream.size()) {
-      out.failure(Failure::fewer_than_entries);
-      return {};
-    }
-  }
-  StreamHead& head = stream.change_head();
-  head.last = id;
-  head.added = sets_added ? added : head.added;
-  if (size > codec::kStreamIdBytes) {
-    const StreamId removed = codec::decode_stream_id(operation.key2.substr(codec::kStreamIdBytes));
-    head.max_removed = removed == StreamId() ? head.max_removed : removed;
-  }
-  OSTRAKA_TRY(commit(stream));
-  out.ok();
-  return {};
-}
-
-base::Status StreamOperations::range(const Operation& operation, Writer& out) {
-  if (operation.key2.size() != 2 * codec::kStreamIdBytes) {
-    out.failure(Failure::bad_arguments);
-    return {};
-  }
-  Stream stream(keys_);
-  OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
-  if (found == Found::other_type) {
-    out.failure(Failure::wrong_type);
-    return {};
-  }
-  if (found == Found::present && operation.number < 0) {
-    out.nil();
-    return {};
-  }
-  EntryList entries;
-  if (found == Found::present) {
-    const std::uint64_t enough = operation.number == 0
-                                     ? std::numeric_limits<std::uint64_t>::max()
-                                     : static_cast<std::uint64_t>(operation.number);
-    ElementWalk walk =
-        stream.walk(codec::decode_stream_id(operation.key2),
-                    codec::decode_stream_id(operation.key2.substr(codec::kStreamIdBytes)),
-                    has_option(operation, codec::kStreamReverse) ? Stream::Direction::reverse
-                                                                 : Stream::Direction::forward);
-    for (; walk.valid() && entries.count() < enough && !entries.is_full(); walk.next()) {
-      entries.add(codec::decode_stream_id(walk.key()), walk.value());
-    }
-    OSTRAKA_TRY(walk.status());
-    if (walk.valid() && entries.count() < enough) {
-      out.failure(Failure::too_many_elements);
-      return {};
-    }
-  }
-  entries.write(out);
-  return {};
-}
-
-// A command with a mistake that Redis finds after it has looked at the key.
-base::Status StreamOperations::refuse(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
-  OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
-  const bool needs_group = has_option(operation, codec::kStreamGroupNeeded);
-  std::string missing;
-  Writer instead(missing);
-  StreamGroup group(stream, operation.key2);
-  bool is_complete = true;
-  if (needs_group) {
-    OSTRAKA_ASSIGN(is_complete, is_there(found, group, operation, instead));
-  } else if (found == Found::other_type || has_option(operation, codec::kStreamNeeded)) {
-    is_complete = is_there(found, operation, instead);
-  }
-  if (is_complete) {
-    out.failure(Failure::refused, operation.value);
-  } else if (found != Found::other_type && has_option(operation, codec::kStreamOrZero)) {
-    out.integer(0);
-  } else {
-    out.raw(missing);
-  }
-  return {};
+  return row->perform({.keys = keys_, .index = index}, operation, out);
 }
 
 }  // namespace ostraka::kv

@@ -1,7 +1,8 @@
-// XPENDING, XCLAIM and XAUTOCLAIM: entries that consumers have got and not acknowledged.
+#include "kv/types/stream/stream_pending_operations.h"
+
 #include "codec/collection.h"
-#include "kv/internal/operations.h"
-#include "kv/internal/stream_operations.h"
+#include "kv/apply/limits.h"
+#include "kv/internal/collection_operations.h"
 
 #include <algorithm>
 #include <limits>
@@ -59,11 +60,11 @@ std::optional<Claim> decode_claim(base::ByteView list) {
 
 }  // namespace
 
-base::Status StreamOperations::pending(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamPendingOperations::pending(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
   StreamGroup group(stream, operation.key2);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
@@ -98,7 +99,7 @@ base::Status StreamOperations::pending(const Operation& operation, Writer& out) 
     } else {
       OSTRAKA_ASSIGN(entry, walk.entry());
     }
-    if (entry.has_value() && is_idle(*entry, operation.number2, now_ms())) {
+    if (entry.has_value() && is_idle(*entry, operation.number2, context_.now_ms())) {
       entries.emplace_back(walk.id(), *entry);
     }
   }
@@ -113,14 +114,14 @@ base::Status StreamOperations::pending(const Operation& operation, Writer& out) 
     out.array(4);
     out.bytes(codec::text_of(id));
     out.bytes(owner->name);
-    out.integer(std::max<std::int64_t>(now_ms() - entry.delivered_ms, 0));
+    out.integer(std::max<std::int64_t>(context_.now_ms() - entry.delivered_ms, 0));
     out.integer(static_cast<std::int64_t>(entry.times));
   }
   return {};
 }
 
 // How many there are, the first and the last one, and who has how many.
-base::Status StreamOperations::pending_summary(StreamGroup& group, Writer& out) {
+base::Status StreamPendingOperations::pending_summary(StreamGroup& group, Writer& out) {
   if (group.head().pending == 0) {
     out.array(4);
     out.integer(0);
@@ -161,23 +162,23 @@ base::Status StreamOperations::pending_summary(StreamGroup& group, Writer& out) 
   return {};
 }
 
-base::Status StreamOperations::claim(const Operation& operation, Writer& out) {
+base::Status StreamPendingOperations::claim(const Operation& operation, Writer& out) {
   const std::optional<Claim> claim = decode_claim(operation.key2);
   if (!claim.has_value() || !are_stream_ids(operation.value)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  Stream stream(keys_);
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   StreamGroup group(stream, claim->group);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
   if (claim->id.has_value() && *claim->id > group.head().last) {
     group.change_head().last = *claim->id;
   }
-  const std::int64_t now = now_ms();
+  const std::int64_t now = context_.now_ms();
   const bool ids_only = has_option(operation, codec::kClaimIdsOnly);
   EntryList claimed;
   for (base::ByteView ids = operation.value; !ids.empty() && !claimed.is_full();
@@ -206,27 +207,27 @@ base::Status StreamOperations::claim(const Operation& operation, Writer& out) {
                                            : times}));
   }
   OSTRAKA_TRY(group.save());
-  OSTRAKA_TRY(commit(stream));
+  OSTRAKA_TRY(context_.commit(stream));
   claimed.write(out);
   return {};
 }
 
-base::Status StreamOperations::claim_idle(const Operation& operation, Writer& out) {
+base::Status StreamPendingOperations::claim_idle(const Operation& operation, Writer& out) {
   const std::optional<Claim> claim = decode_claim(operation.key2);
   if (!claim.has_value() || !claim->id.has_value() || operation.number2 <= 0) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  Stream stream(keys_);
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   StreamGroup group(stream, claim->group);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
   const auto enough = std::min(static_cast<std::uint64_t>(operation.number2), kElementsMax);
   const std::uint64_t looks_max = std::min(enough * kLooksPerEntry, kElementsMax);
-  const std::int64_t now = now_ms();
+  const std::int64_t now = context_.now_ms();
   const bool ids_only = has_option(operation, codec::kClaimIdsOnly);
   std::vector<std::pair<StreamId, PendingEntry>> idle;
   std::vector<std::pair<StreamId, PendingEntry>> gone;
@@ -259,7 +260,7 @@ base::Status StreamOperations::claim_idle(const Operation& operation, Writer& ou
         {.consumer = consumer, .delivered_ms = now, .times = entry.times + (ids_only ? 0 : 1)}));
   }
   OSTRAKA_TRY(group.save());
-  OSTRAKA_TRY(commit(stream));
+  OSTRAKA_TRY(context_.commit(stream));
   out.array(3);
   out.bytes(codec::text_of(next));
   claimed.write(out);

@@ -1,6 +1,7 @@
-// XGROUP and XACK: groups, who is in them, and what they are done with.
-#include "kv/internal/operations.h"
-#include "kv/internal/stream_operations.h"
+#include "kv/types/stream/stream_group_operations.h"
+
+#include "kv/apply/limits.h"
+#include "kv/internal/collection_operations.h"
 
 namespace ostraka::kv {
 
@@ -24,14 +25,14 @@ bool refuses_name(base::ByteView name, codec::ResultWriter& out) {
 
 }  // namespace
 
-base::Status StreamOperations::create_group(const Operation& operation, Writer& out) {
+base::Status StreamGroupOperations::create_group(const Operation& operation, Writer& out) {
   if (refuses_name(operation.key2, out)) {
     return {};
   }
-  Stream stream(keys_);
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   const bool makes = found == Found::absent && has_option(operation, codec::kStreamMake);
-  if (!makes && !is_there(found, operation, out)) {
+  if (!makes && !require_stream(found, operation, out)) {
     return {};
   }
   StreamGroup group(stream, operation.key2);
@@ -44,69 +45,69 @@ base::Status StreamOperations::create_group(const Operation& operation, Writer& 
   group.change_head().last = id_of_group(operation, stream);
   group.change_head().read = operation.number < 0 ? kReadUnknown : operation.number;
   OSTRAKA_TRY(group.save());
-  OSTRAKA_TRY(commit(stream));
+  OSTRAKA_TRY(context_.commit(stream));
   out.ok();
   return {};
 }
 
-base::Status StreamOperations::set_group(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamGroupOperations::set_group(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   StreamGroup group(stream, operation.key2);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
   group.change_head().last = id_of_group(operation, stream);
   group.change_head().read = operation.number < 0 ? kReadUnknown : operation.number;
   OSTRAKA_TRY(group.save());
-  OSTRAKA_TRY(commit(stream));
+  OSTRAKA_TRY(context_.commit(stream));
   out.ok();
   return {};
 }
 
-base::Status StreamOperations::remove_group(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamGroupOperations::remove_group(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
-  if (!is_there(found, operation, out)) {
+  if (!require_stream(found, operation, out)) {
     return {};
   }
   StreamGroup group(stream, operation.key2);
   OSTRAKA_ASSIGN(const bool present, group.load());
   if (present) {
     OSTRAKA_TRY(group.remove());
-    OSTRAKA_TRY(commit(stream));
+    OSTRAKA_TRY(context_.commit(stream));
   }
   out.integer(present ? 1 : 0);
   return {};
 }
 
-base::Status StreamOperations::create_consumer(const Operation& operation, Writer& out) {
+base::Status StreamGroupOperations::create_consumer(const Operation& operation, Writer& out) {
   if (refuses_name(operation.value, out)) {
     return {};
   }
-  Stream stream(keys_);
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   StreamGroup group(stream, operation.key2);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
   OSTRAKA_ASSIGN(const auto taken, group.find_consumer(operation.value));
   if (!taken.has_value()) {
-    OSTRAKA_TRY(group.meet_consumer(operation.value, now_ms()));
+    OSTRAKA_TRY(group.meet_consumer(operation.value, context_.now_ms()));
     OSTRAKA_TRY(group.save());
-    OSTRAKA_TRY(commit(stream));
+    OSTRAKA_TRY(context_.commit(stream));
   }
   out.integer(taken.has_value() ? 0 : 1);
   return {};
 }
 
-base::Status StreamOperations::remove_consumer(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamGroupOperations::remove_consumer(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   StreamGroup group(stream, operation.key2);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
@@ -123,17 +124,17 @@ base::Status StreamOperations::remove_consumer(const Operation& operation, Write
     return {};
   }
   OSTRAKA_TRY(group.save());
-  OSTRAKA_TRY(commit(stream));
+  OSTRAKA_TRY(context_.commit(stream));
   out.integer(pending);
   return {};
 }
 
-base::Status StreamOperations::acknowledge(const Operation& operation, Writer& out) {
+base::Status StreamGroupOperations::acknowledge(const Operation& operation, Writer& out) {
   if (!are_stream_ids(operation.value)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  Stream stream(keys_);
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.edit(operation.keyspace, operation.key));
   if (found == Found::other_type) {
     out.failure(Failure::wrong_type);
@@ -154,7 +155,7 @@ base::Status StreamOperations::acknowledge(const Operation& operation, Writer& o
     }
     if (acknowledged > 0) {
       OSTRAKA_TRY(group.save());
-      OSTRAKA_TRY(commit(stream));
+      OSTRAKA_TRY(context_.commit(stream));
     }
   }
   out.integer(acknowledged);

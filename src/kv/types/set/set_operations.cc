@@ -1,6 +1,7 @@
-// Operations on several sets.
+#include "kv/types/set/set_operations.h"
+
+#include "kv/apply/limits.h"
 #include "kv/internal/collection_operations.h"
-#include "kv/internal/operations.h"
 
 #include <algorithm>
 #include <limits>
@@ -78,7 +79,7 @@ const Collection* smallest(const Sets& sets) {
 
 }  // namespace
 
-base::Result<CollectionOperations::Combined> CollectionOperations::combine(
+base::Result<SetOperations::Combined> SetOperations::combine(
     const Operation& operation, const std::vector<base::ByteView>& keys,
     std::vector<std::string>& members) {
   Sets sets;
@@ -112,7 +113,7 @@ base::Result<CollectionOperations::Combined> CollectionOperations::combine(
   return done ? Combined::done : Combined::too_many;
 }
 
-base::Status CollectionOperations::combine(const Operation& operation, Writer& out) {
+base::Status SetOperations::combine(const Operation& operation, Writer& out) {
   std::vector<base::ByteView> keys = {operation.key};
   codec::ListReader more(operation.value);
   for (base::ByteView key; more.next(key);) {
@@ -134,7 +135,7 @@ base::Status CollectionOperations::combine(const Operation& operation, Writer& o
   return {};
 }
 
-base::Status CollectionOperations::store(const Operation& operation, Writer& out) {
+base::Status SetOperations::store(const Operation& operation, model::LogIndex index, Writer& out) {
   std::vector<base::ByteView> keys;
   codec::ListReader sources(operation.value);
   for (base::ByteView key; sources.next(key);) {
@@ -156,12 +157,12 @@ base::Status CollectionOperations::store(const Operation& operation, Writer& out
   for (const std::string& member : members) {
     OSTRAKA_TRY(set.add(Part::members, member, {}));
   }
-  set.commit(index_);
+  set.commit(index);
   out.integer(static_cast<std::int64_t>(members.size()));
   return {};
 }
 
-base::Status CollectionOperations::move(const Operation& operation, Writer& out) {
+base::Status SetOperations::move(const Operation& operation, model::LogIndex index, Writer& out) {
   if (operation.value.size() > kElementNameMax) {
     out.failure(Failure::too_long);
     return {};
@@ -175,18 +176,18 @@ base::Status CollectionOperations::move(const Operation& operation, Writer& out)
   Collection to(keys_, DataType::set);
   if (operation.key != operation.key2) {
     OSTRAKA_ASSIGN(const Found target, to.edit(operation.keyspace, operation.key2));
-    if (!accepts(source, out) || !accepts(target, out)) {
+    if (!accepts_type(source, out) || !accepts_type(target, out)) {
       return {};
     }
-  } else if (!accepts(source, out)) {
+  } else if (!accepts_type(source, out)) {
     return {};
   }
   OSTRAKA_ASSIGN(const auto present, from.find(Part::members, operation.value));
   if (present.has_value() && operation.key != operation.key2) {
     OSTRAKA_TRY(from.remove(Part::members, operation.value));
     OSTRAKA_TRY(to.add(Part::members, operation.value, {}));
-    from.commit(index_);
-    to.commit(index_);
+    from.commit(index);
+    to.commit(index);
   }
   out.integer(present.has_value() ? 1 : 0);
   return {};

@@ -1,8 +1,9 @@
-// XREAD and XREADGROUP: what lies behind a place in one stream or more.
+#include "kv/types/stream/stream_reads.h"
+
 #include "base/planted_bug.h"
 #include "codec/collection.h"
-#include "kv/internal/operations.h"
-#include "kv/internal/stream_operations.h"
+#include "kv/apply/limits.h"
+#include "kv/internal/collection_operations.h"
 
 #include <algorithm>
 #include <limits>
@@ -13,7 +14,7 @@ using codec::Failure;
 using codec::StreamId;
 using codec::StreamMark;
 
-struct StreamOperations::Reading {
+struct StreamReads::Reading {
   struct Place {
     base::ByteView key;
     base::ByteView mark;
@@ -128,7 +129,7 @@ base::Result<bool> admits(const Reading& reading, const typename Reading::Place&
 
 }  // namespace
 
-base::Status StreamOperations::read(const Operation& operation, Writer& out) {
+base::Status StreamReads::read(const Operation& operation, Writer& out) {
   const auto reading = decode_reading<Reading>(operation, false);
   if (!reading.has_value()) {
     out.failure(Failure::bad_arguments);
@@ -138,7 +139,7 @@ base::Status StreamOperations::read(const Operation& operation, Writer& out) {
   Writer items(answer);
   std::uint32_t served = 0;
   for (const Reading::Place& place : reading->places) {
-    Stream stream(keys_);
+    Stream stream(context_.keys);
     StreamGroup none(stream, {});
     OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, place.key));
     OSTRAKA_ASSIGN(const bool is_admitted, admits(*reading, place, found, none, out));
@@ -172,7 +173,7 @@ base::Status StreamOperations::read(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status StreamOperations::peek(const Operation& operation, Writer& out) {
+base::Status StreamReads::peek(const Operation& operation, Writer& out) {
   const bool of_group = has_option(operation, codec::kStreamOfGroup);
   const auto reading = decode_reading<Reading>(operation, of_group);
   if (!reading.has_value()) {
@@ -183,7 +184,7 @@ base::Status StreamOperations::peek(const Operation& operation, Writer& out) {
   Writer marks(answer);
   bool finds = false;
   for (const Reading::Place& place : reading->places) {
-    Stream stream(keys_);
+    Stream stream(context_.keys);
     StreamGroup group(stream, reading->group);
     OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, place.key));
     OSTRAKA_ASSIGN(const bool is_admitted, admits(*reading, place, found, group, out));
@@ -210,13 +211,13 @@ base::Status StreamOperations::peek(const Operation& operation, Writer& out) {
 
 // One entry is for all who read by themselves, and for one consumer of a group. Without its group a
 // consumer waits in vain; others may wait for a stream that is not there yet.
-base::Status StreamOperations::awaited(const Operation& operation, Writer& out) {
+base::Status StreamReads::awaited(const Operation& operation, Writer& out) {
   const base::ByteView mark = operation.value;
   if (!is_mark(mark)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  Stream stream(keys_);
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
   const std::uint64_t enough = enough_of(operation);
   const bool of_group = kind_of(mark) == StreamMark::group;
@@ -236,14 +237,14 @@ base::Status StreamOperations::awaited(const Operation& operation, Writer& out) 
 }
 
 // Nothing is handed out before it is certain that no stream is in the way.
-base::Status StreamOperations::read_group(const Operation& operation, Writer& out) {
+base::Status StreamReads::read_group(const Operation& operation, Writer& out) {
   const auto reading = decode_reading<Reading>(operation, true);
   if (!reading.has_value()) {
     out.failure(Failure::bad_arguments);
     return {};
   }
   for (const Reading::Place& place : reading->places) {
-    Stream stream(keys_);
+    Stream stream(context_.keys);
     StreamGroup group(stream, reading->group);
     OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, place.key));
     OSTRAKA_ASSIGN(const bool is_admitted, admits(*reading, place, found, group, out));
@@ -258,7 +259,7 @@ base::Status StreamOperations::read_group(const Operation& operation, Writer& ou
     if (answer.size() > kAnswerBytesMax) {
       break;
     }
-    Stream stream(keys_);
+    Stream stream(context_.keys);
     StreamGroup group(stream, reading->group);
     OSTRAKA_TRY(stream.edit(operation.keyspace, place.key));
     OSTRAKA_TRY(group.load());
@@ -268,7 +269,7 @@ base::Status StreamOperations::read_group(const Operation& operation, Writer& ou
       continue;
     }
     OSTRAKA_TRY(group.save());
-    OSTRAKA_TRY(commit(stream));
+    OSTRAKA_TRY(context_.commit(stream));
     items.bytes(place.key);
     entries.write(items);
     served += 2;
@@ -282,9 +283,8 @@ base::Status StreamOperations::read_group(const Operation& operation, Writer& ou
   return {};
 }
 
-base::Result<bool> StreamOperations::deliver(const Reading& reading, base::ByteView mark,
-                                             StreamGroup& group, Stream& stream,
-                                             EntryList& entries) {
+base::Result<bool> StreamReads::deliver(const Reading& reading, base::ByteView mark,
+                                        StreamGroup& group, Stream& stream, EntryList& entries) {
   if (kind_of(mark) != StreamMark::behind) {
     return deliver_new(reading, group, stream, entries);
   }
@@ -292,8 +292,8 @@ base::Result<bool> StreamOperations::deliver(const Reading& reading, base::ByteV
   return true;
 }
 
-base::Result<bool> StreamOperations::deliver_new(const Reading& reading, StreamGroup& group,
-                                                 Stream& stream, EntryList& entries) {
+base::Result<bool> StreamReads::deliver_new(const Reading& reading, StreamGroup& group,
+                                            Stream& stream, EntryList& entries) {
   std::vector<StreamId> ids;
   std::optional<ElementWalk> walk = entries_behind(stream, group.head().last);
   if (walk.has_value()) {
@@ -307,7 +307,8 @@ base::Result<bool> StreamOperations::deliver_new(const Reading& reading, StreamG
   if (ids.empty()) {
     return false;
   }
-  OSTRAKA_ASSIGN(const std::uint64_t consumer, group.meet_consumer(reading.consumer, now_ms()));
+  OSTRAKA_ASSIGN(const std::uint64_t consumer,
+                 group.meet_consumer(reading.consumer, context_.now_ms()));
   StreamGroup::Head& head = group.change_head();
   for (const StreamId id : ids) {
     const bool counts_on = head.read != kReadUnknown && !has_gap_behind(stream, id);
@@ -317,17 +318,17 @@ base::Result<bool> StreamOperations::deliver_new(const Reading& reading, StreamG
         !planted(base::PlantedBug::kv_given_not_pending)) {
       // Somebody has it already when the group was set back.
       OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
-      OSTRAKA_TRY(
-          group.assign(id, old, {.consumer = consumer, .delivered_ms = now_ms(), .times = 1}));
+      OSTRAKA_TRY(group.assign(
+          id, old, {.consumer = consumer, .delivered_ms = context_.now_ms(), .times = 1}));
     }
   }
   return true;
 }
 
-base::Status StreamOperations::deliver_again(const Reading& reading, StreamId behind,
-                                             StreamGroup& group, Stream& stream,
-                                             EntryList& entries) {
-  OSTRAKA_ASSIGN(const std::uint64_t consumer, group.meet_consumer(reading.consumer, now_ms()));
+base::Status StreamReads::deliver_again(const Reading& reading, StreamId behind, StreamGroup& group,
+                                        Stream& stream, EntryList& entries) {
+  OSTRAKA_ASSIGN(const std::uint64_t consumer,
+                 group.meet_consumer(reading.consumer, context_.now_ms()));
   std::vector<StreamId> ids;
   if (const auto first = codec::next_id(behind); first.has_value()) {
     StreamGroup::Walk walk = group.walk(*first, consumer);
@@ -353,7 +354,7 @@ base::Status StreamOperations::deliver_again(const Reading& reading, StreamId be
     }
     OSTRAKA_TRY(group.assign(
         id, pending,
-        {.consumer = consumer, .delivered_ms = now_ms(), .times = pending->times + 1}));
+        {.consumer = consumer, .delivered_ms = context_.now_ms(), .times = pending->times + 1}));
   }
   return {};
 }

@@ -1,4 +1,5 @@
-// What the log has of a script: the commands that it gave, and its answer.
+#include "kv/apply/script_operations.h"
+
 #include "codec/collection.h"
 #include "kv/internal/operations.h"
 
@@ -8,16 +9,17 @@ namespace ostraka::kv {
 
 using codec::Failure;
 
-base::Status Operations::script_done(const Operation& operation, Writer& out) {
+base::Status ScriptOperations::replay(const Operation& operation, model::LogIndex index,
+                                      Writer& out) {
   if ((operation.flags & codec::kScriptEnded) != 0) {
     out.failure(Failure::script_ended, operation.key);
     return {};
   }
-  if (in_script_ || !codec::is_list(operation.value)) {
+  if (is_replaying_ || !codec::is_list(operation.value)) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  in_script_ = true;
+  is_replaying_ = true;
   codec::ListReader commands(operation.value);
   std::vector<Operation> decoded;
   std::string results;
@@ -27,12 +29,12 @@ base::Status Operations::script_done(const Operation& operation, Writer& out) {
     if (understood.value_or(false)) {
       results.clear();
       Writer dropped(results);
-      const base::Status done = execute(decoded, index_, dropped);
+      const base::Status done = operations_.execute(decoded, index, dropped);
       understood =
           done.has_value() ? understood : base::Result<bool>(std::unexpected(done.error()));
     }
   }
-  in_script_ = false;
+  is_replaying_ = false;
   OSTRAKA_TRY(understood);
   if (*understood) {
     out.bytes(operation.key);

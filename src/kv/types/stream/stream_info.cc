@@ -1,6 +1,7 @@
-// XINFO: what is known of a stream, its groups and their consumers.
-#include "kv/internal/operations.h"
-#include "kv/internal/stream_operations.h"
+#include "kv/types/stream/stream_info.h"
+
+#include "kv/apply/limits.h"
+#include "kv/internal/collection_operations.h"
 
 #include <algorithm>
 #include <limits>
@@ -169,10 +170,10 @@ base::Status write_groups(Stream& stream, std::uint64_t enough, Items& items) {
 
 }  // namespace
 
-base::Status StreamOperations::info(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamInfo::info(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
-  if (!is_there(found, operation, out)) {
+  if (!require_stream(found, operation, out)) {
     return {};
   }
   const bool is_full = has_option(operation, codec::kStreamFull);
@@ -203,10 +204,10 @@ base::Status StreamOperations::info(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status StreamOperations::groups(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamInfo::groups(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
-  if (!is_there(found, operation, out)) {
+  if (!require_stream(found, operation, out)) {
     return {};
   }
   OSTRAKA_ASSIGN(const std::vector<std::string> names, StreamGroup::names(stream));
@@ -230,11 +231,11 @@ base::Status StreamOperations::groups(const Operation& operation, Writer& out) {
   return {};
 }
 
-base::Status StreamOperations::consumers(const Operation& operation, Writer& out) {
-  Stream stream(keys_);
+base::Status StreamInfo::consumers(const Operation& operation, Writer& out) {
+  Stream stream(context_.keys);
   OSTRAKA_ASSIGN(const Found found, stream.open(operation.keyspace, operation.key));
   StreamGroup group(stream, operation.key2);
-  OSTRAKA_ASSIGN(const bool present, is_there(found, group, operation, out));
+  OSTRAKA_ASSIGN(const bool present, require_group(found, group, operation, out));
   if (!present) {
     return {};
   }
@@ -248,7 +249,7 @@ base::Status StreamOperations::consumers(const Operation& operation, Writer& out
     answer.out.array(3);
     answer.out.bytes(consumer->name);
     answer.out.integer(static_cast<std::int64_t>(consumer->pending));
-    answer.out.integer(std::max<std::int64_t>(now_ms() - consumer->seen_ms, 0));
+    answer.out.integer(std::max<std::int64_t>(context_.now_ms() - consumer->seen_ms, 0));
     ++answer.count;
   }
   answer.write(out);

@@ -1,8 +1,7 @@
-// set_gate: which state of a gate follows which, and what happens on the way.
+#include "kv/reshard/fence_operations.h"
+
 #include "codec/gate.h"
 #include "codec/transaction.h"
-#include "kv/internal/gate_pieces.h"
-#include "kv/internal/operations.h"
 
 #include <algorithm>
 #include <limits>
@@ -66,17 +65,9 @@ void open_filled(ShardState& state, const codec::GateOrder& order) {
 
 }  // namespace
 
-base::Status Operations::perform_for_mover(const Operation& operation, Writer& out) {
-  if (operation.code == codec::OpCode::put_piece) {
-    return put_piece(keys_, operation, index_, out);
-  }
-  return operation.code == codec::OpCode::pieces_of ? tell_pieces(keys_, operation, out)
-                                                    : set_gate(operation, out);
-}
-
-base::Status Operations::set_gate(const Operation& operation, Writer& out) {
+base::Status FenceOperations::set_gate(const Operation& operation, bool in_script, Writer& out) {
   const std::optional<codec::GateOrder> order = codec::read_gate_order(operation);
-  if (!order.has_value() || in_script_) {
+  if (!order.has_value() || in_script) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
@@ -103,7 +94,8 @@ base::Status Operations::set_gate(const Operation& operation, Writer& out) {
       (gate.state == GateState::vacated && before.state != gate.state)) {
     std::string result;
     Writer dropped(result);
-    OSTRAKA_TRY(perform({.code = codec::OpCode::flush_keyspace, .keyspace = keyspace}, dropped));
+    key_operations_.flush_keyspace({.code = codec::OpCode::flush_keyspace, .keyspace = keyspace},
+                                   dropped);
   }
   if (gate.state == GateState::open && before.state == GateState::filling) {
     open_filled(state_, *order);

@@ -1,7 +1,8 @@
-// RENAME and COPY: a value under another key.
+#include "kv/keys/key_transfers.h"
+
 #include "codec/position.h"
+#include "kv/apply/limits.h"
 #include "kv/internal/collection.h"
-#include "kv/internal/operations.h"
 #include "versioned/key.h"
 
 #include <utility>
@@ -19,7 +20,7 @@ base::ByteView position_of(const Slot& slot) {
 
 }  // namespace
 
-base::Status Operations::rename(const Operation& operation, Writer& out) {
+base::Status KeyTransfers::rename(const Operation& operation, model::LogIndex index, Writer& out) {
   const bool if_absent = (operation.flags & codec::kRenameIfAbsent) != 0;
   OSTRAKA_ASSIGN(Slot* const from, keys_.edit(operation.keyspace, operation.key));
   if (!keys_.is_live(*from)) {
@@ -30,7 +31,7 @@ base::Status Operations::rename(const Operation& operation, Writer& out) {
     if_absent ? out.integer(0) : out.ok();
     return {};
   }
-  if (!fits(from->value.size(), 0)) {
+  if (!value_fits(state_, from->value.size(), 0)) {
     out.failure(Failure::too_long);
     return {};
   }
@@ -48,13 +49,13 @@ base::Status Operations::rename(const Operation& operation, Writer& out) {
   keys_.release(*to);
   to->type = std::exchange(from->type, 0);  // what has moved is not released
   to->value = std::move(value);
-  keys_.written(*to, index_, from->deadline_ms);
+  keys_.written(*to, index, from->deadline_ms);
   keys_.remove(*from);
   if_absent ? out.integer(1) : out.ok();
   return {};
 }
 
-base::Status Operations::copy(const Operation& operation, Writer& out) {
+base::Status KeyTransfers::copy(const Operation& operation, model::LogIndex index, Writer& out) {
   const model::KeyspaceId target =
       operation.keyspace2.is_none() ? operation.keyspace : operation.keyspace2;
   if (operation.key == operation.key2 && operation.keyspace == target) {
@@ -66,7 +67,7 @@ base::Status Operations::copy(const Operation& operation, Writer& out) {
     out.integer(0);
     return {};
   }
-  if (!fits(from->value.size(), 0)) {
+  if (!value_fits(state_, from->value.size(), 0)) {
     out.failure(Failure::too_long);
     return {};
   }
@@ -84,7 +85,7 @@ base::Status Operations::copy(const Operation& operation, Writer& out) {
   keys_.release(*to);
   to->type = from->type;
   to->value = std::move(value);
-  keys_.written(*to, index_, from->deadline_ms);
+  keys_.written(*to, index, from->deadline_ms);
   if ((operation.flags & codec::kCopyMove) != 0) {
     keys_.remove(*from);
   }
@@ -95,8 +96,8 @@ base::Status Operations::copy(const Operation& operation, Writer& out) {
 // Rows stay where they are, and say whose they are now: so renaming takes no longer than of a small
 // value. Where rows and key could be parted by a cut they are copied. `value` and the answer are as
 // of copy_value().
-base::Result<bool> Operations::move_value(const Operation& operation, Slot& from, const Slot& to,
-                                          std::string& value) {
+base::Result<bool> KeyTransfers::move_value(const Operation& operation, Slot& from, const Slot& to,
+                                            std::string& value) {
   if (from.type == 0 || !is_spread(from.value)) {
     value.swap(from.value);
     return true;
@@ -124,7 +125,7 @@ base::Result<bool> Operations::move_value(const Operation& operation, Slot& from
 }
 
 // `value` is what a record of the key `to` has to say. False: more than one entry may write.
-base::Result<bool> Operations::copy_value(const Slot& from, const Slot& to, std::string& value) {
+base::Result<bool> KeyTransfers::copy_value(const Slot& from, const Slot& to, std::string& value) {
   if (from.type == 0 || !is_spread(from.value)) {
     value = from.value;
     return true;

@@ -1,8 +1,9 @@
+#include "kv/keys/scan_operations.h"
+
 #include "base/glob.h"
 #include "base/prng.h"
 #include "codec/gate.h"
 #include "codec/transaction.h"
-#include "kv/internal/operations.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -69,14 +70,14 @@ class StepTime {
 
 // Who asks for more keys than a step may examine takes no part of the answer: KEYS in a
 // transaction.
-bool Operations::is_timed(const Operation& operation, std::size_t keys_max) const {
+bool ScanOperations::is_timed(const Operation& operation, std::size_t keys_max) const {
   return state_.is_reading() && operation.number > 0 &&
          static_cast<std::size_t>(operation.number) <= keys_max;
 }
 
 // An upwards walk goes on at the first key that was not examined; a downwards walk below the last
 // one that was.
-base::Status Operations::scan(const Operation& operation, Writer& out) {
+base::Status ScanOperations::scan(const Operation& operation, Writer& out) {
   const Walk walk(cursor_);
   const bool forward = operation.code == codec::OpCode::scan;
   const bool with_values = (operation.flags & codec::kScanWithValues) != 0;
@@ -128,7 +129,7 @@ base::Status Operations::scan(const Operation& operation, Writer& out) {
 
 // The range was one step of a walk. One that has doubled since has changed, by all odds, and must
 // not hold up the log.
-base::Result<bool> Operations::has_keys(const Operation& check) {
+base::Result<bool> ScanOperations::has_keys(const Operation& check) {
   const Walk walk(cursor_);
   cursor_.seek_forward(check.keyspace, check.key, check.key2, Cursor::Gaps::passed);
   std::uint64_t weight = 0;
@@ -143,8 +144,8 @@ base::Result<bool> Operations::has_keys(const Operation& check) {
   return !cursor_.valid() && weight == static_cast<std::uint64_t>(check.number);
 }
 
-base::Result<std::size_t> Operations::count_keys(model::KeyspaceId keyspace, std::string& next,
-                                                 CountLimits limits, KeyCount& count) {
+base::Result<std::size_t> ScanOperations::count_keys(model::KeyspaceId keyspace, std::string& next,
+                                                     CountLimits limits, KeyCount& count) {
   const Walk walk(cursor_);
   const std::int64_t now_ms = state_.meta.applied.log_time.as_milliseconds();
   cursor_.seek_forward(keyspace, next, limits.end, gaps_of(limits.timed));
@@ -175,7 +176,7 @@ base::Result<std::size_t> Operations::count_keys(model::KeyspaceId keyspace, std
 
 // A step of a walk names how many keys it may examine, and is bounded in bytes as well. Without a
 // number, in transactions, the result depends on the keys alone: every replica has the same.
-base::Status Operations::count(const Operation& operation, Writer& out) {
+base::Status ScanOperations::count(const Operation& operation, Writer& out) {
   CountLimits limits;
   if (operation.number > 0) {
     limits = {.keys = std::min(static_cast<std::size_t>(operation.number), kCountKeysMax),
@@ -208,8 +209,8 @@ base::Status Operations::count(const Operation& operation, Writer& out) {
 // Goes down the tree of common prefixes and draws the next byte between the smallest and the
 // largest one there is, so that keys like user:1, user:2, … are drawn about evenly. Depends on the
 // keys and the number only.
-base::Status Operations::random_descent(model::KeyspaceId keyspace, std::uint64_t seed,
-                                        std::string& key) {
+base::Status ScanOperations::random_descent(model::KeyspaceId keyspace, std::uint64_t seed,
+                                            std::string& key) {
   constexpr int kLevelsMax = 32;
   base::Prng prng(seed);
   std::string path;
@@ -247,7 +248,7 @@ base::Status Operations::random_descent(model::KeyspaceId keyspace, std::uint64_
 }
 
 // From position `key` on, for a bounded number of steps. `key` gets that of the one that was found.
-base::Result<bool> Operations::first_live(model::KeyspaceId keyspace, std::string& key) {
+base::Result<bool> ScanOperations::first_live(model::KeyspaceId keyspace, std::string& key) {
   cursor_.seek_forward(keyspace, key, {});
   for (std::size_t i = 0; i < kRandomStepsMax && cursor_.valid(); ++i) {
     Live live;
@@ -262,7 +263,7 @@ base::Result<bool> Operations::first_live(model::KeyspaceId keyspace, std::strin
   return false;
 }
 
-base::Status Operations::random_key(const Operation& operation, Writer& out) {
+base::Status ScanOperations::random_key(const Operation& operation, Writer& out) {
   const Walk walk(cursor_);
   std::string key;
   OSTRAKA_TRY(

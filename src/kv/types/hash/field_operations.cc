@@ -1,9 +1,11 @@
-// Operations on the deadlines of the fields of a hash.
+#include "kv/types/hash/field_operations.h"
+
 #include "base/hash.h"
 #include "codec/field_expiry.h"
+#include "kv/apply/limits.h"
 #include "kv/internal/collection_operations.h"
-#include "kv/internal/operations.h"
 #include "kv/internal/stored.h"
+#include "kv/keys/expiry.h"
 
 #include <algorithm>
 
@@ -60,10 +62,10 @@ base::Result<bool> may_put_fields(LiveMembers& hash, const codec::Operation& ope
 
 }  // namespace
 
-base::Status CollectionOperations::field_deadlines(const Operation& operation, Writer& out) {
+base::Status FieldOperations::field_deadlines(const Operation& operation, Writer& out) {
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_ASSIGN(const auto found, hash.open(operation.keyspace, operation.key));
-  if (refuses_names(operation, 1, out) || !accepts(found, out)) {
+  if (refuses_names(operation, 1, out) || !accepts_type(found, out)) {
     return {};
   }
   const std::int64_t unit = (operation.flags & codec::kFieldSeconds) != 0 ? 1000 : 1;
@@ -86,10 +88,11 @@ base::Status CollectionOperations::field_deadlines(const Operation& operation, W
   return {};
 }
 
-base::Status CollectionOperations::field_expire(const Operation& operation, Writer& out) {
+base::Status FieldOperations::field_expire(const Operation& operation, model::LogIndex index,
+                                           Writer& out) {
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_ASSIGN(const auto found, hash.edit(operation.keyspace, operation.key));
-  if (refuses_names(operation, 1, out) || !accepts(found, out)) {
+  if (refuses_names(operation, 1, out) || !accepts_type(found, out)) {
     return {};
   }
   const bool tells_values = (operation.flags & codec::kFieldValues) != 0;
@@ -116,10 +119,11 @@ base::Status CollectionOperations::field_expire(const Operation& operation, Writ
       OSTRAKA_TRY(hash.set_deadline(name, old, deadline));
     }
   }
-  return hash.commit(index_);
+  return hash.commit(index);
 }
 
-base::Status CollectionOperations::field_put(const Operation& operation, Writer& out) {
+base::Status FieldOperations::field_put(const Operation& operation, model::LogIndex index,
+                                        Writer& out) {
   constexpr std::size_t kDeadlineBytes = 8;
   const bool each_its_own = !operation.key2.empty();
   if (each_its_own &&
@@ -129,7 +133,7 @@ base::Status CollectionOperations::field_put(const Operation& operation, Writer&
   }
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_ASSIGN(const auto found, hash.edit(operation.keyspace, operation.key));
-  if (refuses_names(operation, 2, out) || !accepts(found, out)) {
+  if (refuses_names(operation, 2, out) || !accepts_type(found, out)) {
     return {};
   }
   OSTRAKA_ASSIGN(const bool may, may_put_fields(hash, operation));
@@ -148,11 +152,11 @@ base::Status CollectionOperations::field_put(const Operation& operation, Writer&
     }
   }
   out.integer(may ? 1 : 0);
-  return hash.commit(index_);
+  return hash.commit(index);
 }
 
-base::Status CollectionOperations::remove_expired_fields(const Operation& operation,
-                                                         model::LogIndex index) {
+base::Status FieldOperations::remove_expired_fields(const Operation& operation,
+                                                    model::LogIndex index) {
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_TRY(hash.edit(operation.keyspace, operation.key));
   OSTRAKA_TRY(
@@ -161,8 +165,8 @@ base::Status CollectionOperations::remove_expired_fields(const Operation& operat
 }
 
 // Between two writes fields only go, so their number tells the states apart.
-base::Result<std::uint64_t> CollectionOperations::version_of_hash(const Operation& operation,
-                                                                  std::uint64_t written) {
+base::Result<std::uint64_t> FieldOperations::version_of_hash(const Operation& operation,
+                                                             std::uint64_t written) {
   constexpr std::uint64_t kAboveAllIndices = std::uint64_t{1} << 62;
   LiveMembers hash(keys_, codec::DataType::hash);
   OSTRAKA_TRY(hash.open(operation.keyspace, operation.key));

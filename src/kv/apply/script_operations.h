@@ -1,0 +1,32 @@
+// Applies a script's effects. The leader runs the script; the log holds the commands that the
+// script issued, and its reply.
+//
+// Errors are as in Operations. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/operation.h"
+#include "codec/result_value.h"
+#include "model/ids.h"
+
+namespace ostraka::kv {
+
+class Operations;
+
+class ScriptOperations {
+ public:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+
+  explicit ScriptOperations(Operations& operations) : operations_(operations) {}
+
+  // For the op code script_done.
+  [[nodiscard]] base::Status replay(const Operation& operation, model::LogIndex index, Writer& out);
+  [[nodiscard]] bool is_replaying() const { return is_replaying_; }
+
+ private:
+  Operations& operations_;
+  bool is_replaying_ = false;
+};
+
+}  // namespace ostraka::kv

@@ -1,0 +1,25 @@
+// Rules for setting the expiry of a key or a hash field. Threads: the shard's reactor.
+#pragma once
+
+#include "codec/operation.h"
+#include "kv/internal/live_keys.h"
+#include "model/ids.h"
+
+#include <cstdint>
+
+namespace ostraka::kv {
+
+// Whether the conditions kExpireIf* hold for a key or a field; without a deadline `old_ms` is 0.
+[[nodiscard]] bool may_change_deadline(std::uint32_t flags, std::int64_t old_ms,
+                                       std::int64_t new_ms);
+
+// The operation with op code `code` and its TTL converted to an absolute time, counted from the
+// log time of the entry.
+[[nodiscard]] codec::Operation with_absolute_expiry(const ShardState& state,
+                                                    const codec::Operation& operation,
+                                                    codec::OpCode code);
+
+// Sets the key's expiry; a time in the past removes the key.
+void set_key_expiry(LiveKeys& keys, Slot& slot, std::int64_t deadline_ms, model::LogIndex index);
+
+}  // namespace ostraka::kv

@@ -1,0 +1,167 @@
+#include "kv/keys/key_operations.h"
+
+#include "base/assert.h"
+#include "codec/collection.h"
+#include "kv/internal/collection.h"
+#include "kv/internal/lifetime.h"
+#include "kv/keys/expiry.h"
+
+#include <algorithm>
+#include <limits>
+
+namespace ostraka::kv {
+
+using codec::Failure;
+using codec::OpCode;
+
+base::Result<std::uint64_t> KeyOperations::version_of(const Operation& operation, bool present,
+                                                      const Live& live) {
+  if (!present) {
+    return 0;
+  }
+  const std::uint64_t written =
+      std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
+  const bool changes_with_time =
+      live.type == static_cast<std::uint8_t>(codec::DataType::hash) && has_attributes(live.value);
+  return changes_with_time ? fields_.version_of_hash(operation, written) : written;
+}
+
+base::Result<bool> KeyOperations::may_expire(model::KeyspaceId keyspace, base::ByteView key) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(keyspace, key, live));
+  return present && lifetime_of(live).due_ms != 0;
+}
+
+// A key that has expired has its version until it is removed.
+base::Result<std::int64_t> KeyOperations::stamp_of(const Operation& operation) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
+  if (!present) {
+    const std::uint64_t removal = state_.last_removal(keys_.selected_hash());
+    return -static_cast<std::int64_t>(std::max(live.version, removal));
+  }
+  // An entry has one version, and may write at several moments. What lies between them gets one
+  // that the key will never have: its guard must not take the later value for the one it saw.
+  if (state_.is_changed_later) {
+    const std::uint64_t written =
+        std::max(live.version, state_.keyspaces.swapped_at(operation.keyspace));
+    OSTRAKA_ASSIGN(const bool is_between, state_.is_changed_later(keys_.selected(), written));
+    if (is_between) {
+      return std::numeric_limits<std::int64_t>::max();
+    }
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
+  return static_cast<std::int64_t>(version);
+}
+
+// What one key tells about itself.
+base::Status KeyOperations::look_up(const Operation& operation, Writer& out) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
+  if (operation.code == OpCode::exists) {
+    out.integer(present ? 1 : 0);
+  } else if (operation.code == OpCode::deadline) {
+    const std::int64_t deadline = live.deadline_ms == 0 ? -1 : live.deadline_ms;
+    out.integer(present ? deadline : -2);
+  } else {
+    OSTRAKA_ASSERT(operation.code == OpCode::key_version, "a read of key metadata");
+    OSTRAKA_ASSIGN(const std::uint64_t version, version_of(operation, present, live));
+    out.integer(static_cast<std::int64_t>(version));
+  }
+  return {};
+}
+
+// An error of the command itself, which is told only where the key would have been looked at.
+base::Status KeyOperations::refuse(const Operation& operation, Writer& out) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
+  if (present && live.type != static_cast<std::uint8_t>(codec::type_in(operation.flags))) {
+    out.failure(Failure::wrong_type);
+  } else if (present || (operation.flags & codec::kRefuseAbsent) != 0) {
+    out.failure(Failure::refused, operation.value);
+  } else {
+    out.integer(operation.number);
+  }
+  return {};
+}
+
+base::Status KeyOperations::remove(const Operation& operation, Writer& out) {
+  OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
+  const bool live = keys_.is_live(*slot);
+  if (live) {
+    keys_.remove(*slot);
+  }
+  out.integer(live ? 1 : 0);
+  return {};
+}
+
+base::Status KeyOperations::expire_at(const Operation& operation, model::LogIndex index,
+                                      Writer& out) {
+  OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
+  const bool stopped =
+      !keys_.is_live(*slot) ||
+      !may_change_deadline(operation.flags, slot->deadline_ms, operation.deadline_ms);
+  if (!stopped) {
+    set_key_expiry(keys_, *slot, operation.deadline_ms, index);
+  }
+  out.integer(stopped ? 0 : 1);
+  return {};
+}
+
+base::Status KeyOperations::persist(const Operation& operation, model::LogIndex index,
+                                    Writer& out) {
+  OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
+  const bool changes = keys_.is_live(*slot) && slot->deadline_ms != 0;
+  if (changes) {
+    keys_.written(*slot, index, 0);
+  }
+  out.integer(changes ? 1 : 0);
+  return {};
+}
+
+void KeyOperations::flush_keyspace(const Operation& operation, Writer& out) {
+  if (state_.meta.extent.bounds().has_value()) {
+    state_.remove_all_keys();
+    state_.gates.note_emptied(operation.keyspace);
+  } else {
+    state_.keep_keyspaces();
+    state_.keyspaces.flush(state_.shard, operation.keyspace, *state_.buffer.batch);
+  }
+  state_.note_removals();
+  state_.awaited.note_all();  // consumers of its streams wait in vain
+  state_.changes.note_all();
+  out.ok();
+}
+
+void KeyOperations::swap_keyspaces(const Operation& operation, model::LogIndex index, Writer& out) {
+  if (operation.keyspace != operation.keyspace2) {
+    state_.keep_keyspaces();
+    state_.keyspaces.swap(state_.shard, {operation.keyspace, operation.keyspace2}, index.value(),
+                          *state_.buffer.batch);
+    state_.note_removals();
+    state_.awaited.note_all();
+    state_.changes.note_all();
+  }
+  out.ok();
+}
+
+base::Status KeyOperations::remove_expired(const Operation& operation, model::LogIndex index,
+                                           Writer& out) {
+  // What is staged will be done at the time when it was tried, and the key may have lived then.
+  if (state_.claims.is_staged(operation.key)) {
+    out.integer(0);
+    return {};
+  }
+  OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation.keyspace, operation.key));
+  const bool expired = slot->present && state_.expired(slot->end_ms);
+  if (expired) {
+    keys_.remove(*slot);
+    ++state_.expired_keys;
+  } else if (operation.number > 0) {
+    OSTRAKA_TRY(fields_.remove_expired_fields(operation, index));
+  }
+  out.integer(expired ? 1 : 0);
+  return {};
+}
+
+}  // namespace ostraka::kv

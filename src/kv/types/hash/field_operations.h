@@ -1,0 +1,39 @@
+// Operations on the expiry of hash fields: HEXPIRE, HTTL, HSETEX and their variants.
+//
+// Errors are as in Operations. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/operation.h"
+#include "codec/result_value.h"
+#include "kv/internal/live_keys.h"
+#include "model/ids.h"
+
+#include <cstdint>
+
+namespace ostraka::kv {
+
+class FieldOperations {
+ public:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+
+  explicit FieldOperations(LiveKeys& keys) : keys_(keys) {}
+
+  [[nodiscard]] base::Status field_deadlines(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status field_expire(const Operation& operation, model::LogIndex index,
+                                          Writer& out);
+  [[nodiscard]] base::Status field_put(const Operation& operation, model::LogIndex index,
+                                       Writer& out);
+  // Of remove_expired, when the key stays.
+  [[nodiscard]] base::Status remove_expired_fields(const Operation& operation,
+                                                   model::LogIndex index);
+  // For WATCH and guards: that of its last write, and another one with each field that has expired.
+  [[nodiscard]] base::Result<std::uint64_t> version_of_hash(const Operation& operation,
+                                                            std::uint64_t written);
+
+ private:
+  LiveKeys& keys_;
+};
+
+}  // namespace ostraka::kv

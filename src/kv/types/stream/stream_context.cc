@@ -1,0 +1,92 @@
+#include "kv/types/stream/stream_context.h"
+
+#include "codec/collection.h"
+#include "kv/apply/limits.h"
+
+namespace ostraka::kv {
+
+using codec::Failure;
+using codec::StreamId;
+
+void EntryList::add(StreamId id, base::ByteView fields) {
+  codec::ResultWriter out(encoded_);
+  out.array(2);
+  out.bytes(codec::text_of(id));
+  out.array(codec::count_items(fields));
+  codec::ListReader items(fields);
+  for (base::ByteView item; items.next(item);) {
+    out.bytes(item);
+  }
+  ++count_;
+}
+
+void EntryList::add_id(StreamId id) {
+  codec::ResultWriter(encoded_).bytes(codec::text_of(id));
+  ++count_;
+}
+
+void EntryList::add_removed(StreamId id) {
+  codec::ResultWriter out(encoded_);
+  out.array(2);
+  out.bytes(codec::text_of(id));
+  out.nil();
+  ++count_;
+}
+
+bool EntryList::is_full() const {
+  return encoded_.size() > kAnswerBytesMax || count_ >= kElementsMax;
+}
+
+void EntryList::write(codec::ResultWriter& out) const {
+  out.array(count_);
+  out.raw(encoded_);
+}
+
+std::string missing_group(base::ByteView key, base::ByteView group) {
+  std::string detail;
+  codec::append_item(detail, key);
+  codec::append_item(detail, group);
+  return detail;
+}
+
+bool are_stream_ids(base::ByteView bytes) { return bytes.size() % codec::kStreamIdBytes == 0; }
+
+bool require_stream(Stream::Found found, const codec::Operation& operation,
+                    codec::ResultWriter& out) {
+  if (found == Stream::Found::other_type) {
+    out.failure(Failure::wrong_type);
+  } else if (found == Stream::Found::absent) {
+    out.failure(Failure::no_such_key, missing_group(operation.key, operation.key2));
+  }
+  return found == Stream::Found::present;
+}
+
+base::Result<bool> require_group(Stream::Found found, StreamGroup& group,
+                                 const codec::Operation& operation, codec::ResultWriter& out) {
+  bool present = found == Stream::Found::present;
+  if (found == Stream::Found::other_type) {
+    out.failure(Failure::wrong_type);
+  } else if (!present) {
+    out.failure(Failure::no_such_key, missing_group(operation.key, group.name()));
+  } else {
+    OSTRAKA_ASSIGN(present, group.load());
+    if (!present) {
+      out.failure(Failure::no_such_group, missing_group(operation.key, group.name()));
+    }
+  }
+  return present;
+}
+
+base::Status StreamContext::commit(Stream& stream) const {
+  if (stream.head().left_behind > 0) {
+    OSTRAKA_TRY(StreamGroup::sweep(stream));
+  }
+  return stream.commit(index);
+}
+
+// In an entry the same on every replica; a read's is later than what it sees.
+std::int64_t StreamContext::now_ms() const {
+  return keys.state().log_time_of_read().as_milliseconds();
+}
+
+}  // namespace ostraka::kv
