@@ -23,6 +23,7 @@ ostraka_module(
     result_value.cc
     time_text.cc
     transaction.cc
+    txn/steps.cc
     past.cc
   HEADERS
     bits.h
@@ -56,6 +57,7 @@ ostraka_module(
     stream.h
     time_text.h
     transaction.h
+    txn/steps.h
     past.h
   INTERNAL_HEADERS
     internal/result_array.h
@@ -74,6 +76,7 @@ ostraka_module(
     resp_parser_test.cc
     resp_writer_test.cc
     time_text_test.cc
+    txn/steps_test.cc
   FUZZ
     command_fuzz.cc
     directory_fuzz.cc

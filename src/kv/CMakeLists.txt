@@ -54,9 +54,9 @@ ostraka_module(
     internal/claims.cc
     internal/overlay.cc
     internal/steps.cc
-    internal/steps_plain.cc
     internal/steps_seal.cc
-    internal/steps_unfinished.cc
+    txn/find_unfinished.cc
+    txn/plain_commands.cc
     internal/state_hash.cc
     internal/unwritten_replies.cc
     internal/trial_layer.cc
@@ -162,6 +162,8 @@ ostraka_module(
     internal/claims.h
     internal/overlay.h
     internal/steps.h
+    txn/find_unfinished.h
+    txn/plain_commands.h
     internal/state_hash.h
     internal/lifetime.h
     internal/list.h

@@ -59,44 +59,47 @@ void Coordinator::release_claims(Attempt& attempt) {
   }
 }
 
-void Coordinator::release(base::ByteView id, std::vector<codec::KeyName> keys, Ending ending,
-                          std::move_only_function<void(bool)> done) {
-  tell({.code = codec::OpCode::release, .flags = ending.flags, .number = ending.moment},
-       std::string(id), std::move(keys), std::move(done));
+void Coordinator::release(base::ByteView id, std::vector<codec::KeyName> keys,
+                          codec::Resolution resolution, std::move_only_function<void(bool)> done) {
+  tell(LockScope::keys, resolution, std::string(id), std::move(keys), std::move(done));
 }
 
 void Coordinator::release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
-                          Ending ending, std::move_only_function<void(bool)> done) {
+                          codec::Resolution resolution, std::move_only_function<void(bool)> done) {
   if (name.seals) {
-    tell({.code = codec::OpCode::seal,
-          .flags = ending.flags | codec::kSealEnds,
-          .number = ending.moment},
-         codec::encode_name(name), std::move(keys), std::move(done));
+    tell(LockScope::shards, resolution, codec::encode_name(name), std::move(keys), std::move(done));
   } else {
-    release(name.id, std::move(keys), ending, std::move(done));
+    release(name.id, std::move(keys), resolution, std::move(done));
   }
 }
 
-void Coordinator::tell(codec::Operation step, std::string who, std::vector<codec::KeyName> keys,
-                       std::move_only_function<void(bool)> done) {
-  const bool commits = (step.flags & codec::kReleaseCommitted) != 0;
-  OSTRAKA_ASSERT(!commits || step.number >= codec::kTimeless, "a commit has a timestamp");
-  OSTRAKA_ASSERT(!commits || (step.flags & codec::kReleaseLapsed) == 0,
+void Coordinator::tell(LockScope scope, codec::Resolution resolution, std::string who,
+                       std::vector<codec::KeyName> keys, std::move_only_function<void(bool)> done) {
+  OSTRAKA_ASSERT(!resolution.commits || resolution.timestamp >= codec::kTimeless,
+                 "a commit has a timestamp");
+  OSTRAKA_ASSERT(!resolution.commits || !resolution.only_if_expired,
                  "an expired lease never commits a transaction");
-  OSTRAKA_ASSERT(step.code == codec::OpCode::seal || who.size() == codec::kTransactionIdBytes,
+  OSTRAKA_ASSERT(scope == LockScope::shards || who.size() == codec::kTransactionIdBytes,
                  "a release names its transaction");
   struct Kept {
     std::string who;
     std::vector<codec::KeyName> keys;
   };
   auto kept = std::make_unique<Kept>(std::move(who), std::move(keys));
-  (step.code == codec::OpCode::seal ? step.key2 : step.value) = kept->who;
   RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
   request.operations.reserve(kept->keys.size());
   for (const codec::KeyName& key : kept->keys) {
-    step.keyspace = key.keyspace;
-    step.key = key.key;
-    request.operations.push_back(step);
+    if (scope == LockScope::shards) {
+      const codec::UnlockShardStep step{.keyspace = key.keyspace,
+                                        .position = key.key,
+                                        .name = kept->who,
+                                        .resolution = resolution};
+      request.operations.push_back(step.encode());
+    } else {
+      const codec::ResolveStep step{
+          .keyspace = key.keyspace, .key = key.key, .id = kept->who, .resolution = resolution};
+      request.operations.push_back(step.encode());
+    }
   }
   run_round(*this, std::move(request),
             [held = std::move(kept), then = std::move(done)](const RoundOutcome& outcome) mutable {
@@ -115,8 +118,9 @@ void Coordinator::finish(const codec::TransactionName& name, std::vector<codec::
     forget_now();
   }
   // With witnesses it has met nobody: hot keys are released at once.
-  const std::uint32_t haste = name.witnesses.empty() ? 0 : codec::kReleaseUnhurried;
-  release(name, std::move(keys), {.flags = codec::kReleaseCommitted | haste, .moment = moment},
+  const codec::Resolution resolution{
+      .commits = true, .may_be_delayed = !name.witnesses.empty(), .timestamp = moment};
+  release(name, std::move(keys), resolution,
           [this, name, then = std::move(done)](bool have_heard) mutable {
             if (have_heard) {
               forget(name);
@@ -139,11 +143,11 @@ void Coordinator::forget_now() {
   RoundRequest request{.deadline = background_deadline(), .is_clearing_up = true};
   for (const codec::TransactionName& name : *names) {
     for (const std::string& anchor : codec::anchors_of(name)) {
-      request.operations.push_back({.code = codec::OpCode::forget,
-                                    .keyspace = name.anchor.keyspace,
-                                    .flags = name.witnesses.empty() ? 0 : codec::kOfWitness,
-                                    .key = anchor,
-                                    .value = name.id});
+      const codec::ForgetStep step{.keyspace = name.anchor.keyspace,
+                                   .key = anchor,
+                                   .id = name.id,
+                                   .is_parallel_commit = !name.witnesses.empty()};
+      request.operations.push_back(step.encode());
     }
   }
   run_round(*this, std::move(request), [held = std::move(names)](const RoundOutcome&) {});

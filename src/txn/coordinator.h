@@ -7,6 +7,7 @@
 #include "base/time.h"
 #include "codec/past.h"
 #include "codec/transaction.h"
+#include "codec/txn/steps.h"
 #include "router/sharded/async_calls.h"
 #include "router/sharded/sharded_context.h"
 #include "router/transaction_layer.h"
@@ -39,12 +40,6 @@ struct Attempt {
   bool is_abandoned = false;       // by its client: it need not commit
 };
 
-// What becomes of claims: without anything, they go with what was staged.
-struct Ending {
-  std::uint32_t flags = 0;   // codec::kRelease*
-  codec::Moment moment = 0;  // of a commit
-};
-
 class Coordinator {
  public:
   explicit Coordinator(const router::TransactionHost& host);
@@ -64,11 +59,11 @@ class Coordinator {
   // Of an attempt that has certainly not committed, or has released what it had staged.
   void release_claims(Attempt& attempt);
   // Tells the keys; then whether all of them have heard. What fails is left to the shards' leaders.
-  void release(base::ByteView id, std::vector<codec::KeyName> keys, Ending ending,
+  void release(base::ByteView id, std::vector<codec::KeyName> keys, codec::Resolution resolution,
                std::move_only_function<void(bool)> done = {});
   // The same of what has staged something, or has sealed shards.
-  void release(const codec::TransactionName& name, std::vector<codec::KeyName> keys, Ending ending,
-               std::move_only_function<void(bool)> done = {});
+  void release(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
+               codec::Resolution resolution, std::move_only_function<void(bool)> done = {});
   // Tells the keys of a transaction that has committed, and then has the decision forgotten.
   void finish(const codec::TransactionName& name, std::vector<codec::KeyName> keys,
               codec::Moment moment, port::Closure done = {});
@@ -84,9 +79,12 @@ class Coordinator {
   Bundles bundles{*this};
 
  private:
-  // `step`, for each of the keys; `who` becomes its value, or the name of a seal.
-  void tell(codec::Operation step, std::string who, std::vector<codec::KeyName> keys,
-            std::move_only_function<void(bool)> done);
+  enum class LockScope : std::uint8_t { keys, shards };
+
+  // Ends one lock for each of `keys`. `who` is the identifier for key locks, and the encoded name
+  // for shard locks.
+  void tell(LockScope scope, codec::Resolution resolution, std::string who,
+            std::vector<codec::KeyName> keys, std::move_only_function<void(bool)> done);
   void forget_now();
 
   router::NodeRouter& home_;

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 
 #include <memory>
@@ -18,33 +18,41 @@ constexpr base::Duration kLookEvery = base::Duration::milliseconds(200);
 // Of one shard at one look.
 constexpr std::size_t kClearedMax = 4096;
 
-Ending committed_at(codec::Moment moment) {
+codec::Resolution committed_at(codec::Moment moment) {
   OSTRAKA_ASSERT(moment >= codec::kTimeless, "a committed transaction has a timestamp");
-  return {.flags = codec::kReleaseCommitted, .moment = moment};
+  return {.commits = true, .timestamp = moment};
 }
 
 // By the answers to `settle`; none: those that are there do not decide it. One record is enough. A
 // record that was dropped with its keyspace has no answer, and counts as an abort.
-std::optional<Ending> ending_told(const RoundOutcome& outcome) {
+std::optional<codec::Resolution> ending_told(const RoundOutcome& outcome) {
   OSTRAKA_ASSERT(!outcome.answers.empty(), "no outcome is decided without asking a shard");
   StageMoments staged;
   bool is_in_doubt = !outcome.is_complete();
   for (const std::string& answer : outcome.answers) {
-    codec::ResultValue told{.kind = codec::ValueKind::integer};
-    if ((answer.empty() ? !outcome.is_complete() : !codec::ResultReader(answer).take(told)) ||
-        told.kind != codec::ValueKind::integer) {
+    const bool was_dropped = answer.empty() && outcome.is_complete();
+    const std::optional<codec::StatusReply> reply =
+        was_dropped ? codec::StatusReply{.status = codec::TxnStatus::aborted}
+                    : codec::read_status_reply(answer);
+    if (!reply.has_value()) {
       is_in_doubt = true;
-    } else if (told.integer < 0) {
-      staged.note(told.integer);
-    } else {
-      return told.integer > 0 ? committed_at(told.integer) : Ending();
+      continue;
+    }
+    switch (reply->status) {
+      case codec::TxnStatus::prepared:
+        staged.note({.timestamp = reply->timestamp});
+        break;
+      case codec::TxnStatus::committed:
+        return committed_at(reply->timestamp);
+      case codec::TxnStatus::aborted:
+        return codec::Resolution();
     }
   }
   if (is_in_doubt) {
     return std::nullopt;
   }
   const std::optional<codec::Moment> moment = staged.of_one_round();
-  return moment.has_value() ? committed_at(*moment) : Ending();
+  return moment.has_value() ? committed_at(*moment) : codec::Resolution();
 }
 
 }  // namespace
@@ -80,9 +88,10 @@ void Janitor::look() {
 
 void Janitor::clear_up(kv::Unfinished unfinished) {
   for (auto& [id, keys] : unfinished.lapsed) {
-    if (under_way_.insert(id).second) {
-      coordinator_.release(id, std::move(keys), {.flags = codec::kReleaseLapsed},
-                           [this, who = id](bool /*heard*/) { under_way_.erase(who); });
+    if (Task task{.transaction = id, .kind = TaskKind::expire_locks};
+        under_way_.insert(task).second) {
+      coordinator_.release(id, std::move(keys), {.only_if_expired = true},
+                           [this, task](bool /*heard*/) { under_way_.erase(task); });
     }
   }
   for (auto& [name, keys] : unfinished.staged) {
@@ -93,10 +102,10 @@ void Janitor::clear_up(kv::Unfinished unfinished) {
   }
   for (auto& [encoded, commit] : unfinished.committed) {
     const auto name = codec::decode_name(encoded);
-    // Not by the name alone: some of its keys here may be being settled.
-    if (std::string mark = encoded + '!'; name.has_value() && under_way_.insert(mark).second) {
+    if (Task task{.transaction = encoded, .kind = TaskKind::finish_commit};
+        name.has_value() && under_way_.insert(task).second) {
       coordinator_.finish(*name, std::move(commit.keys), commit.moment,
-                          [this, mark] { under_way_.erase(mark); });
+                          [this, task] { under_way_.erase(task); });
     }
   }
   for (const std::string& encoded : unfinished.aborted) {
@@ -108,36 +117,37 @@ void Janitor::clear_up(kv::Unfinished unfinished) {
 
 void Janitor::settle(const std::string& encoded_name, std::vector<codec::KeyName> keys) {
   struct Kept {
-    std::string encoded;
+    Task task;
     codec::TransactionName name;
     std::vector<codec::KeyName> keys;
     std::vector<std::string> asked_names = {};
   };
   auto name = codec::decode_name(encoded_name);
-  if (!name.has_value() || !under_way_.insert(encoded_name).second) {
+  Task task{.transaction = encoded_name, .kind = TaskKind::check_status};
+  if (!name.has_value() || !under_way_.insert(task).second) {
     return;
   }
-  const auto kept = std::make_shared<Kept>(encoded_name, *name, std::move(keys));
+  const auto kept = std::make_shared<Kept>(std::move(task), *name, std::move(keys));
   const std::span<const std::string> anchors = codec::anchors_of(kept->name);
   kept->asked_names.reserve(anchors.size());  // operations point to them
   RoundRequest request{.deadline = coordinator_.background_deadline(), .is_clearing_up = true};
   for (const std::string& anchor : anchors) {
     name->anchor.key = anchor;
-    request.operations.push_back(
-        {.code = codec::OpCode::settle,
-         .keyspace = name->anchor.keyspace,
-         .key = anchor,
-         .key2 = kept->asked_names.emplace_back(codec::encode_name(*name))});
+    const codec::CheckStatusStep step{
+        .keyspace = name->anchor.keyspace,
+        .key = anchor,
+        .name = kept->asked_names.emplace_back(codec::encode_name(*name))};
+    request.operations.push_back(step.encode());
   }
   run_round(coordinator_, std::move(request), [this, kept](const RoundOutcome& outcome) {
-    const std::optional<Ending> ending = ending_told(outcome);
+    const std::optional<codec::Resolution> ending = ending_told(outcome);
     if (!ending.has_value()) {
-      under_way_.erase(kept->encoded);
+      under_way_.erase(kept->task);
       return;
     }
     ++coordinator_.context.counters.settled;
     coordinator_.release(kept->name, std::move(kept->keys), *ending,
-                         [this, kept](bool /*heard*/) { under_way_.erase(kept->encoded); });
+                         [this, kept](bool /*heard*/) { under_way_.erase(kept->task); });
   });
 }
 

@@ -9,6 +9,8 @@
 #include "model/ids.h"
 #include "txn/coordinator.h"
 
+#include <compare>
+#include <cstdint>
 #include <set>
 #include <string>
 #include <vector>
@@ -25,13 +27,22 @@ class Janitor {
   void on_leading(model::ShardId shard);
 
  private:
+  enum class TaskKind : std::uint8_t { expire_locks, check_status, finish_commit };
+  // One transaction can need two tasks at once: this node may lead both the shard with its record
+  // and a shard with its write intents.
+  struct Task {
+    std::string transaction;  // the identifier for expire_locks, otherwise the encoded name
+    TaskKind kind = TaskKind::expire_locks;
+    friend auto operator<=>(const Task&, const Task&) = default;
+  };
+
   void look();
   void clear_up(kv::Unfinished unfinished);
   void settle(const std::string& encoded_name, std::vector<codec::KeyName> keys);
 
   Coordinator& coordinator_;
   std::set<model::ShardId> watched_;
-  std::set<std::string> under_way_;  // names
+  std::set<Task> under_way_;
   bool is_looking_ = false;
 };
 

@@ -56,9 +56,7 @@ std::string record_of(const codec::TransactionName& name) {
 }
 
 // Else nobody could learn whether this part is staged, or when the record of it may go.
-bool has_its_witness(const codec::TransactionName& name, Steps::Command stage) {
-  return !stage.front().value.empty() &&
-         std::ranges::any_of(stage.subspan(1), [&name](const codec::Operation& each) {
+bool has_its_witness(const codec::TransactionName& name, const codec::PrepareStep& step, Steps::Command operations) { return !step.all_keys.empty() && std::ranges::any_of(operations, [&name](const codec::Operation& each) {
            return !codec::has_no_key(each.code) && !codec::is_step(each.code) &&
                   each.key == name.anchor.key;
          });
@@ -94,7 +92,7 @@ bool is_well_formed(Steps::Command command, bool is_piece) {
       return is_piece && std::ranges::all_of(command.subspan(1), has_one_key);
     case OpCode::commit:
       return std::ranges::all_of(command.subspan(1), [&](const codec::Operation& each) {
-        const bool is_viewed = (first.flags & codec::kAsViewed) != 0;
+        const bool is_viewed = codec::CommitStep::decode(first).results_were_seen;
         return is_piece || (is_viewed && each.code != OpCode::flush_keyspace)
                    ? can_be_tried(each)
                    : can_be_committed(each);
@@ -106,16 +104,10 @@ bool is_well_formed(Steps::Command command, bool is_piece) {
 
 }  // namespace
 
-bool can_be_tried(const codec::Operation& operation) {
-  const OpCode code = operation.code;
-  return (!codec::is_step(code) || code == OpCode::at_time) && !codec::is_about_many(code) &&
-         code != OpCode::run_script && code != OpCode::script_done;
-}
-
 base::Status Steps::execute_among_claims(Command command, model::LogIndex version, Writer& out) {
   if (command.empty() || !codec::is_step(command.front().code) ||
       codec::is_read(command.front().code)) {
-    return execute_plain(command, version, out);
+    return plain_.execute(command, version, out);
   }
   if (!operations_.holds_all(command)) {
     out.failure(state_.meta.extent.refusal_of(command));
@@ -136,51 +128,38 @@ base::Status Steps::execute_among_claims(Command command, model::LogIndex versio
       break;
   }
   for (const Operation& operation : command) {
-    if (operation.code == OpCode::claim || operation.code == OpCode::settle) {
-      operation.code == OpCode::claim ? claim(operation, out) : settle(operation, out);
-      continue;
+    if (operation.code == OpCode::claim) {
+      claim(codec::LockStep::decode(operation), out);
+    } else if (operation.code == OpCode::settle) {
+      settle(codec::CheckStatusStep::decode(operation), out);
+    } else if (operation.code == OpCode::release) {
+      OSTRAKA_TRY(release(codec::ResolveStep::decode(operation), version));
+      out.ok();
+    } else {
+      forget(codec::ForgetStep::decode(operation));
+      out.ok();
     }
-    if (operation.code == OpCode::release) {
-      OSTRAKA_TRY(release(operation, version));
-    } else if (const std::string record = record_of(operation.value, operation.key,
-                                                    (operation.flags & codec::kOfWitness) != 0);
-               may_go(state_.claims.find_decision(record), now_ms())) {
-      state_.claims.forget(record);
-    }
-    out.ok();
   }
   return {};
 }
 
-// True also of a claim that is gone: whoever made it must not wait for ever.
-bool Steps::has_turn(base::ByteView key, base::ByteView id) const {
-  const ClaimQueue* const queue = state_.claims.find(key);
-  if (queue == nullptr) {
-    return true;
-  }
-  const auto own = find_claim(*queue, id);
-  return own == queue->begin() || own == queue->end() ||
-         std::all_of(queue->begin(), std::next(own),
-                     [](const KeyClaim& c) { return c.is_passing; });
-}
-
 // All queues are in one order, so no circle of transactions can wait for each other. What is staged
 // stays in front: it waits for nobody.
-void Steps::claim(const Operation& operation, Writer& out) {
+void Steps::claim(const codec::LockStep& step, Writer& out) {
   const auto rank = [](const KeyClaim& each) {
     return std::tuple(!each.is_staged(), each.since, each.id.view());
   };
   bool is_full = false;
-  state_.claims.edit(operation.key, [&](ClaimQueue& queue) {
-    if (const auto own = find_claim(queue, operation.value); own != queue.end()) {
+  state_.claims.edit(step.key, [&](ClaimQueue& queue) {
+    if (const auto own = find_claim(queue, step.id); own != queue.end()) {
       own->heard_ms = now_ms();
       return;
     }
     is_full = queue.size() >= kClaimsMax || state_.claims.bytes() > kClaimedBytesMax;
     if (!is_full) {
-      KeyClaim added{.id = ClaimId(operation.value),
-                     .is_passing = (operation.flags & codec::kClaimPassing) != 0,
-                     .since = operation.number,
+      KeyClaim added{.id = ClaimId(step.id),
+                     .is_passing = step.is_passing,
+                     .since = step.rank,
                      .heard_ms = now_ms()};
       const auto place = std::ranges::upper_bound(queue, rank(added), {}, rank);
       OSTRAKA_ASSERT(queue.empty() || place != queue.begin() || !queue.front().is_staged(),
@@ -189,12 +168,12 @@ void Steps::claim(const Operation& operation, Writer& out) {
     }
   });
   is_full ? out.failure(Failure::too_many_claims)
-          : out.integer(has_turn(operation.key, operation.value) ? 1 : 0);
+          : out.integer(plain_.has_turn(step.key, step.id) ? 1 : 0);
 }
 
 base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& out) {
   if (state_.claims.seal().has_value() && state_.claims.seal()->id != id) {
-    codec::write_refusal(refusal_for(base::ByteView()), out);
+    codec::write_refusal(plain_.refusal_for(base::ByteView()), out);
     return false;
   }
   const auto is_free = [&](model::KeyspaceId /*keyspace*/, base::ByteView key) {
@@ -203,7 +182,7 @@ base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& 
         queue == nullptr ||
         (queue->front().id == id && !queue->front().is_passing && !queue->front().is_staged());
     if (!may_have) {
-      codec::write_refusal(refusal_for(key), out);
+      codec::write_refusal(plain_.refusal_for(key), out);
     }
     return may_have;
   };
@@ -217,10 +196,10 @@ base::Result<bool> Steps::admits(Command operations, base::ByteView id, Writer& 
 }
 
 base::Status Steps::stage(Command command, model::LogIndex version, Writer& out) {
-  const base::ByteView encoded = command.front().key2;
+  const auto step = codec::PrepareStep::decode(command.front());
   const Command operations = command.subspan(1);
-  const auto name = codec::decode_name(encoded);
-  if (!name.has_value() || (!name->witnesses.empty() && !has_its_witness(*name, command))) {
+  const auto name = codec::decode_name(step.name);
+  if (!name.has_value() || (!name->witnesses.empty() && !has_its_witness(*name, step, operations))) {
     out.failure(Failure::bad_arguments);
     return {};
   }
@@ -240,16 +219,16 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
     return {};
   }
   OSTRAKA_ASSIGN(Tried tried, try_out(operations));
-  if (tried.has_failed_write && (command.front().flags & codec::kAsViewed) != 0) {
+  if (tried.has_failed_write && step.results_were_seen) {
     out.failure(Failure::too_long);
     return {};
   }
   out.ok();
-  tell_moment(out);
+  out.integer(prepare_timestamp().encode());
   out.raw(tried.results);
-  const auto more_lease_ms = std::clamp<std::int64_t>(command.front().number, 0, kMoreLeaseMaxMs);
+  const auto more_lease_ms = std::clamp<std::int64_t>(step.extra_lease_ms, 0, kMoreLeaseMaxMs);
   const model::KeyspaceId keyspace = state_.meta.extent.bounds()->keyspace;
-  const base::Buffer shared_name = base::Buffer::copy(encoded);
+  const base::Buffer shared_name = base::Buffer::copy(step.name);
   for (Tried::Key& staged : tried.keys) {
     const base::ByteView key = staged.key;
     codec::CommandBuilder& writes = staged.writes;
@@ -268,7 +247,7 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
                    .made_bytes = staged.made_bytes,
                    .moment = state_.past.now()};
       if (has_witness && key == name->anchor.key) {
-        own.keys = command.front().value;
+        own.keys = step.all_keys;
       }
       if (queue.empty()) {
         queue.push_back(std::move(own));
@@ -393,19 +372,18 @@ void Steps::tell_too_late(Writer& out) const {
   out.failure(Failure::too_late, time);
 }
 
-void Steps::tell_moment(Writer& out) const {
-  const codec::Moment now = as_told(state_.past.now());
-  out.integer(state_.past.is_kept() ? now : -now);
+codec::PrepareTimestamp Steps::prepare_timestamp() const {
+ return {.timestamp = as_told(state_.past.now()), .retains_versions = state_.past.is_kept()};
 }
 
-std::optional<codec::Moment> Steps::take_moment(const Operation& step) {
+std::optional<codec::Moment> Steps::take_moment(const codec::CommitStep& step) {
   Past& past = state_.past;
-  const codec::Moment latest = std::max(Past::bounded(step.number), past.now());
+  const codec::Moment latest = std::max(Past::bounded(step.latest_prepare), past.now());
   const codec::Moment earliest =
-      step.number2 <= 0 ? past.now() : std::min(step.number2, past.now());
+      step.earliest_prepare <= 0 ? past.now() : std::min(step.earliest_prepare, past.now());
   if (latest - earliest > codec::kMomentsApartMax &&
       !planted(base::PlantedBug::kv_merges_any_moment)) {
-    const bool needs_one = past.is_kept() || (step.flags & codec::kNeedsMoment) != 0;
+    const bool needs_one = past.is_kept() || step.needs_timestamp;
     return needs_one ? std::nullopt : std::optional(codec::kTimeless);
   }
   past.reach(latest);
@@ -425,14 +403,14 @@ void Steps::write_at(codec::Moment moment) {
 
 // The decision, and this shard's part of the transaction, in one.
 base::Status Steps::commit(Command command, model::LogIndex version, Writer& out) {
-  const Operation& step = command.front();
+  const auto step = codec::CommitStep::decode(command.front());
   const Command operations = command.subspan(1);
-  const auto name = codec::decode_name(step.key2);
-  if (!name.has_value() || name->anchor.key != step.key || !name->witnesses.empty()) {
+  const auto name = codec::decode_name(step.name);
+  if (!name.has_value() || name->anchor.key != step.primary_key || !name->witnesses.empty()) {
     out.failure(Failure::bad_arguments);
     return {};
   }
-  if (is_settled(*name) || (!step.value.empty() && now_ms() > name->deadline_ms)) {
+  if (is_settled(*name) || (!step.prepared_keys.empty() && now_ms() > name->deadline_ms)) {
     tell_too_late(out);
     return {};
   }
@@ -444,7 +422,7 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
     out.failure(Failure::too_many_claims);  // for this entry
     return {};
   }
-  if ((step.flags & codec::kAsViewed) != 0) {
+  if (step.results_were_seen) {
     OSTRAKA_ASSIGN(const Tried tried, try_out(operations));
     if (tried.has_failed_write) {
       out.failure(Failure::too_long);
@@ -456,7 +434,7 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
     out.failure(Failure::clocks_differ);
     return {};
   }
-  OSTRAKA_ASSERT(*moment == codec::kTimeless || *moment >= Past::bounded(step.number),
+  OSTRAKA_ASSERT(*moment == codec::kTimeless || *moment >= Past::bounded(step.latest_prepare),
                  "a commit is not earlier than any of its stages");
   out.ok();
   out.integer(*moment);
@@ -469,11 +447,11 @@ base::Status Steps::commit(Command command, model::LogIndex version, Writer& out
       });
     }
   }
-  if (!step.value.empty()) {
-    state_.claims.decide(name->id, {.name = std::string(step.key2),
+  if (!step.prepared_keys.empty()) {
+    state_.claims.decide(name->id, {.name = std::string(step.name),
                                     .is_committed = true,
                                     .taken_ms = now_ms(),
-                                    .keys = std::string(step.value),
+                                    .keys = std::string(step.prepared_keys),
                                     .moment = *moment});
   }
   return {};
@@ -486,41 +464,45 @@ bool Steps::is_settled(const codec::TransactionName& name) const {
 
 // What is neither decided nor a staged witness is aborted. Behind its deadline that needs no
 // record.
-void Steps::settle(const Operation& operation, Writer& out) {
-  const auto name = codec::decode_name(operation.key2);
-  if (!name.has_value() || name->anchor.key != operation.key) {
+void Steps::settle(const codec::CheckStatusStep& step, Writer& out) {
+  const auto name = codec::decode_name(step.name);
+  if (!name.has_value() || name->anchor.key != step.key) {
     out.failure(Failure::bad_arguments);
     return;
   }
-  const ClaimQueue* const queue = state_.claims.find(operation.key);
+  const ClaimQueue* const queue = state_.claims.find(step.key);
   if (queue != nullptr && queue->front().id == name->id && !queue->front().keys.empty()) {
-    out.integer(-as_told(queue->front().moment));
+    codec::write_status_reply({.status = codec::TxnStatus::prepared, .timestamp = as_told(queue->front().moment)}, out);
     return;
   }
   const std::string record = record_of(*name);
   const Decision* const decision = state_.claims.find_decision(record);
-  out.integer(decision != nullptr && decision->is_committed ? decision->moment : 0);
+  if (decision != nullptr && decision->is_committed) {
+    codec::write_status_reply({.status = codec::TxnStatus::committed, .timestamp = decision->moment}, out);
+    return;
+  }
+  codec::write_status_reply({.status = codec::TxnStatus::aborted}, out);
   if (decision == nullptr && now_ms() <= name->deadline_ms) {
-    state_.claims.decide(record, {.name = std::string(operation.key2), .taken_ms = now_ms()});
+    state_.claims.decide(record, {.name = std::string(step.name), .taken_ms = now_ms()});
   }
 }
 
-base::Status Steps::release(const Operation& operation, model::LogIndex version) {
-  if ((operation.flags & codec::kReleaseLapsed) != 0 &&
-      !has_lapsed(operation.key, operation.value)) {
+base::Status Steps::release(const codec::ResolveStep& step, model::LogIndex version) {
+  if (step.resolution.only_if_expired &&
+      !has_lapsed(step.key, step.id)) {
     return {};
   }
-  std::optional<KeyClaim> own = drop_claim(operation.key, operation.value);
-  if (!own.has_value() || (operation.flags & codec::kReleaseCommitted) == 0) {
+  std::optional<KeyClaim> own = drop_claim(step.key, step.id);
+  if (!own.has_value() || !step.resolution.commits) {
     return {};
   }
   if (!own->keys.empty()) {  // else those that are still staged would take it for aborted
-    state_.claims.decide(record_of(own->id.view(), operation.key, true),
+    state_.claims.decide(record_of(own->id.view(), step.key, true),
                          {.name = std::string(own->name.view()),
                           .is_committed = true,
                           .taken_ms = now_ms(),
                           .keys = std::move(own->keys),
-                          .moment = operation.number});
+                          .moment = step.resolution.timestamp});
   }
   const std::string& writes = own->writes;
   const auto operations = writes.empty() ? std::vector<Operation>() : codec::operations_of(writes);
@@ -529,10 +511,17 @@ base::Status Steps::release(const Operation& operation, model::LogIndex version)
   }
   std::string results;  // they were told when it was staged
   Writer dropped(results);
-  write_at(operation.number);  // also of a key that was only read: its next write comes later
+  write_at(step.resolution.timestamp);  // also of a key that was only read: its next write comes later
   base::Status status = perform_timed(*operations, version, dropped);
   state_.write_at(state_.past.now());
   return status;
+}
+
+void Steps::forget(const codec::ForgetStep& step) {
+  const std::string record = record_of(step.id, step.key, step.is_parallel_commit);
+  if (may_go(state_.claims.find_decision(record), now_ms())) {
+    state_.claims.forget(record);
+  }
 }
 
 bool Steps::has_lapsed(base::ByteView key, base::ByteView id) const {

@@ -9,13 +9,15 @@
 #include "codec/operation.h"
 #include "codec/result_value.h"
 #include "codec/transaction.h"
+#include "codec/txn/steps.h"
 #include "kv/internal/operations.h"
 #include "kv/internal/shard_state.h"
+#include "kv/txn/find_unfinished.h"
+#include "kv/txn/plain_commands.h"
 #include "kv/unfinished.h"
 
 #include <cstddef>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <span>
 #include <string>
@@ -34,7 +36,8 @@ class Steps {
   using Writer = codec::ResultWriter;
   using Command = std::span<const Operation>;
 
-  Steps(ShardState& state, Operations& operations) : state_(state), operations_(operations) {}
+  Steps(ShardState& state, Operations& operations)
+      : state_(state), operations_(operations), plain_(state, operations) {}
 
   // As Operations::execute().
   [[nodiscard]] base::Status execute(Command command, model::LogIndex version, Writer& out) {
@@ -44,23 +47,19 @@ class Steps {
     return execute_among_claims(command, version, out);
   }
 
-  // Of one read command.
-  struct Reading {
-    bool heeds_claims = true;
-    bool is_in_log = false;  // every replica has to name the same key in the way
-    // A walk does not wait for what was staged later.
-    std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
-    base::ByteView id = {};  // of a transaction, whose own seal is not in its way
-    std::optional<codec::Refusal> refusal = {};  // of all of the command
-  };
+  using Reading = PlainCommands::Reading;
   [[nodiscard]] bool concerns(const Operation& read) const {
     return state_.claims.has_claims() || read.code >= codec::OpCode::follows;
   }
   // As Operations::read().
-  [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out);
+  [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out) {
+    return plain_.read(operation, reading, out);
+  }
 
   // About `max` transactions at most.
-  [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const;
+  [[nodiscard]] Unfinished unfinished(base::WallTime now, std::size_t max) const {
+    return find_unfinished(state_, now, max);
+  }
 
  private:
   struct Tried {
@@ -80,43 +79,33 @@ class Steps {
   }
   [[nodiscard]] base::Status execute_among_claims(Command command, model::LogIndex version,
                                                   Writer& out);
-  // steps_plain.cc
-  [[nodiscard]] base::Status execute_plain(Command command, model::LogIndex version, Writer& out);
-  [[nodiscard]] bool turn_away_script(const Operation& done, Writer& out);
-  [[nodiscard]] std::optional<base::ByteView> key_in_the_way(const Operation& operation,
-                                                             const Reading& reading) const;
-  [[nodiscard]] std::uint64_t last_refusal(Command command) const;
-  void note_refusal(Command command, std::uint64_t count);
-  // Without a key: of a command that follows one that was turned away.
-  [[nodiscard]] codec::Refusal refusal_for(std::optional<base::ByteView> key) const;
-  [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
 
   // steps_seal.cc
   [[nodiscard]] base::Status seal(Command command, model::LogIndex version, Writer& out);
-  [[nodiscard]] base::Status end_seal(const Operation& step, base::ByteView id,
+  [[nodiscard]] base::Status end_seal(const codec::UnlockShardStep& step, base::ByteView id,
                                       model::LogIndex version);
 
   // steps.cc
-  void claim(const Operation& operation, Writer& out);
+  void claim(const codec::LockStep& step, Writer& out);
   [[nodiscard]] base::Status stage(Command command, model::LogIndex version, Writer& out);
   [[nodiscard]] static std::vector<Tried::Key> keys_of(Command operations);
   [[nodiscard]] base::Result<Tried> try_out(Command operations);
   [[nodiscard]] base::Status commit(Command command, model::LogIndex version, Writer& out);
-  [[nodiscard]] base::Status release(const Operation& operation, model::LogIndex version);
+  [[nodiscard]] base::Status release(const codec::ResolveStep& step, model::LogIndex version);
   // The moment of a commit. None: its shards' clocks are too far apart for one, and it needs one.
-  [[nodiscard]] std::optional<codec::Moment> take_moment(const Operation& step);
+  [[nodiscard]] std::optional<codec::Moment> take_moment(const codec::CommitStep& step);
   // Writes from here on are of a transaction that has committed at this moment.
   void write_at(codec::Moment moment);
-  void tell_moment(Writer& out) const;
+  [[nodiscard]] codec::PrepareTimestamp prepare_timestamp() const;
   void tell_too_late(Writer& out) const;
   [[nodiscard]] bool is_settled(const codec::TransactionName& name) const;
-  void settle(const Operation& operation, Writer& out);
+  void settle(const codec::CheckStatusStep& step, Writer& out);
+  void forget(const codec::ForgetStep& step);
   // False, with the answer in `out`: a key is another one's, or a guard does not hold.
   [[nodiscard]] base::Result<bool> admits(Command operations, base::ByteView id, Writer& out);
   // Each at the time that stands in front of it; guards have been judged.
   [[nodiscard]] base::Status perform_timed(Command operations, model::LogIndex version,
                                            Writer& out);
-  [[nodiscard]] bool has_turn(base::ByteView key, base::ByteView id) const;
   [[nodiscard]] bool has_lapsed(base::ByteView key, base::ByteView id) const;
   std::optional<KeyClaim> drop_claim(base::ByteView key, base::ByteView id);
   // Tells those who wait for it.
@@ -127,9 +116,7 @@ class Steps {
 
   ShardState& state_;
   Operations& operations_;
+  PlainCommands plain_;
 };
-
-// Whether a transaction may have it done later, or look at what it would do.
-[[nodiscard]] bool can_be_tried(const codec::Operation& operation);
 
 }  // namespace ostraka::kv

@@ -11,53 +11,50 @@ namespace ostraka::kv {
 // What is staged goes on to its end, and nothing of others is: only then is it clear what the
 // transaction comes behind.
 base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) {
-  const Operation& step = command.front();
-  const auto name = codec::decode_name(step.key2);
+  const auto step = codec::LockShardStep::decode(command.front());
+  const auto name = codec::decode_name(step.name);
   const std::optional<KeyClaim>& present = state_.claims.seal();
-  const bool is_own = present.has_value() && present->name.view() == step.key2;
+  const bool is_own = present.has_value() && present->name.view() == step.name;
   if (!name.has_value()) {
     out.failure(codec::Failure::bad_arguments);
     return {};
   }
-  if ((step.flags & codec::kSealEnds) != 0) {
-    OSTRAKA_TRY(is_own ? end_seal(step, name->id, version) : base::Status());
+  if (codec::UnlockShardStep::matches(command.front())) {
+    const auto unlock = codec::UnlockShardStep::decode(command.front());
+ OSTRAKA_TRY(is_own ? end_seal(unlock, name->id, version) : base::Status());
     for (std::size_t i = 0; i < command.size(); ++i) {
       is_own ? out.ok() : out.nil();
     }
     return {};
   }
   if (present.has_value() && !is_own) {
-    codec::write_refusal(refusal_for(base::ByteView()), out);
+    codec::write_refusal(plain_.refusal_for(base::ByteView()), out);
     return {};
   }
   KeyClaim own = present.value_or(KeyClaim{.id = ClaimId(name->id),
                                            .heard_ms = now_ms(),
-                                           .name = base::Buffer::copy(step.key2),
+                                           .name = base::Buffer::copy(step.name),
                                            .moment = state_.past.now()});
   const Operation flush{.code = codec::OpCode::flush_keyspace, .keyspace = step.keyspace};
-  own.writes = (step.flags & codec::kSealKeeps) != 0 ? "" : codec::command_of({&flush, 1});
+  own.writes = step.flushes ? codec::command_of({&flush, 1}) : "";
   state_.claims.set_seal(*state_.buffer.batch, std::move(own));
   const bool is_drained = std::ranges::none_of(
       state_.claims.queues().all(), [](const auto& row) { return row->value.front().is_staged(); });
   for (std::size_t i = 0; i < command.size(); ++i) {
-    out.array(4);
-    out.bytes(state_.meta.extent.bounds()->lower);
-    out.bytes(state_.meta.extent.bounds()->upper);
-    out.integer(is_drained ? 1 : 0);
-    tell_moment(out);
+    codec::write_shard_lock_reply({.lower = state_.meta.extent.bounds()->lower, .upper = state_.meta.extent.bounds()->upper, .is_drained = is_drained, .locked_at = prepare_timestamp()}, out);
   }
   return {};
 }
 
-base::Status Steps::end_seal(const Operation& step, base::ByteView id, model::LogIndex version) {
+base::Status Steps::end_seal(const codec::UnlockShardStep& step, base::ByteView id, model::LogIndex version) {
   OSTRAKA_ASSERT(state_.claims.seal().has_value(), "only a sealed shard is unsealed");
   const bool empties = !state_.claims.seal()->writes.empty();
   state_.claims.set_seal(*state_.buffer.batch, std::nullopt);
   state_.awaited.note_all();
-  if ((step.flags & codec::kReleaseCommitted) == 0) {
-    state_.past.reach(Past::bounded(step.number) + 1);
+  if (!step.resolution.commits) {
+    state_.past.reach(Past::bounded(step.resolution.timestamp) + 1);
   } else {
-    write_at(step.number);
+    write_at(step.resolution.timestamp);
     const Operation flush{.code = codec::OpCode::flush_keyspace, .keyspace = step.keyspace};
     std::string result;
     Writer dropped(result);
@@ -70,12 +67,9 @@ base::Status Steps::end_seal(const Operation& step, base::ByteView id, model::Lo
       staged.push_back(row->key);
     }
   }
+  const codec::Resolution resolution{.commits = step.resolution.commits, .timestamp = step.resolution.timestamp};
   for (const std::string& key : staged) {
-    OSTRAKA_TRY(release({.code = codec::OpCode::release,
-                         .flags = step.flags & codec::kReleaseCommitted,
-                         .number = step.number,
-                         .key = key,
-                         .value = id},
+    OSTRAKA_TRY(release({.key = key, .id = id, .resolution = resolution},
                         version));
   }
   return {};

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/committed_results.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
@@ -92,12 +93,13 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
     for (std::size_t part = 0; part < parts_.size(); ++part) {
       name_.anchor.key = name_.witnesses[part];
       const std::string name = codec::encode_name(name_);
+      const codec::PrepareStep step{
+          .keyspace = name_.anchor.keyspace,
+          .name = name,
+          .all_keys = key_list_,
+          .extra_lease_ms = attempt_->more_lease_ms + lease_for_size_ms(operations)};
       codec::CommandBuilder command;
-      command.add({.code = codec::OpCode::stage,
-                   .keyspace = name_.anchor.keyspace,
-                   .number = attempt_->more_lease_ms + lease_for_size_ms(operations),
-                   .key2 = name,
-                   .value = key_list_});
+      command.add(step.encode());
       for (const std::size_t i : parts_[part].operations) {
         command.add(operations[i]);
       }
@@ -114,8 +116,8 @@ class OneRound : public std::enable_shared_from_this<OneRound> {
   void on_answer(std::size_t part, router::Answer answer) {
     OSTRAKA_ASSERT(open_ > 0 && answers_[part].empty(), "each shard answers once");
     base::ByteView results = answer.has_value() ? base::ByteView(*answer) : base::ByteView();
-    if (const std::optional<std::int64_t> moment = take_moment(results)) {
-      moments_.note(*moment);
+    if (const auto prepared = take_prepare_timestamp(results)) {
+      moments_.note(*prepared);
       answers_[part] = results;
     } else if (coordinator_.errands.has_moved(answer)) {
       note_refusal(base::fail(base::ErrorCode::conflict));

@@ -1,9 +1,9 @@
 // The moments at which the shards of a transaction have staged or sealed, for its commit. A value.
 #pragma once
 
-#include "codec/operation.h"
 #include "codec/past.h"
 #include "codec/result_value.h"
+#include "codec/txn/steps.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -16,10 +16,10 @@ struct StageMoments {
   codec::Moment earliest = 0;  // 0: nothing is staged
   bool is_past_kept = false;   // by any of them
 
-  // What a shard has answered: negative where no past is kept.
-  void note(std::int64_t told) {
-    const codec::Moment moment = told < 0 ? -told : told;
-    add({.latest = moment, .earliest = moment, .is_past_kept = told > 0});
+  void note(codec::PrepareTimestamp prepared) {
+    add({.latest = prepared.timestamp,
+         .earliest = prepared.timestamp,
+         .is_past_kept = prepared.retains_versions});
   }
   void add(const StageMoments& other) {
     latest = std::max(latest, other.latest);
@@ -33,10 +33,10 @@ struct StageMoments {
   [[nodiscard]] std::optional<codec::Moment> of_one_round() const {
     return latest - earliest > codec::kMomentsApartMax ? std::nullopt : std::optional(latest);
   }
-  void put_into(codec::Operation& commit) const {
-    commit.number = latest;
-    commit.number2 = earliest;
-    commit.flags |= is_past_kept ? codec::kNeedsMoment : 0;
+  void put_into(codec::CommitStep& commit) const {
+    commit.latest_prepare = latest;
+    commit.earliest_prepare = earliest;
+    commit.needs_timestamp = is_past_kept;
   }
 };
 
@@ -49,6 +49,12 @@ struct StageMoments {
   }
   results.remove_prefix(results.size() - reader.remaining());
   return value.integer;
+}
+
+// The same for the reply to a PrepareStep.
+[[nodiscard]] inline std::optional<codec::PrepareTimestamp> take_prepare_timestamp(
+    base::ByteView& results) {
+  return take_moment(results).transform(codec::PrepareTimestamp::decode);
 }
 
 }  // namespace ostraka::txn

@@ -116,12 +116,12 @@ class Round : public std::enable_shared_from_this<Round> {
     ++outcome_.commands;
     if (has_first && request_.first->code == codec::OpCode::stage) {
       // Nothing is committed yet, so a bad answer only aborts the transaction.
-      const std::optional<std::int64_t> moment = take_moment(results);
-      if (moment.value_or(0) == 0) {
+      const auto prepared = take_prepare_timestamp(results);
+      if (!prepared.has_value() || prepared->timestamp == 0) {
         outcome_.error = {base::ErrorCode::malformed, "a shard has staged without a timestamp"};
         return;
       }
-      outcome_.moments.note(*moment);
+      outcome_.moments.note(*prepared);
     } else if (has_first) {
       results.remove_prefix(1);
     }

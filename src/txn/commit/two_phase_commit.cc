@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "codec/collection.h"
 #include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/committed_results.h"
 #include "txn/commit/round.h"
 
@@ -59,7 +60,7 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     }
     std::vector<codec::Operation> operations;
     operations.reserve(1 + left_.size());
-    operations.push_back(commit_step());
+    operations.push_back(commit_step().encode());
     for (const std::size_t i : left_) {
       operations.push_back(operations_[i]);
     }
@@ -78,14 +79,11 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
  private:
-  [[nodiscard]] std::uint32_t flags() const { return attempt_->has_viewed ? codec::kAsViewed : 0; }
-
-  [[nodiscard]] codec::Operation commit_step() const {
-    return {.code = codec::OpCode::commit,
-            .keyspace = name_.anchor.keyspace,
-            .flags = flags(),
-            .key = name_.anchor.key,
-            .key2 = encoded_name_};
+  [[nodiscard]] codec::CommitStep commit_step() const {
+    return {.keyspace = name_.anchor.keyspace,
+            .primary_key = name_.anchor.key,
+            .name = encoded_name_,
+            .results_were_seen = attempt_->has_viewed};
   }
 
   // Who has to hear of the decision. What is staged in a sealed shard ends with the seal.
@@ -94,13 +92,12 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
   }
 
   void stage(std::vector<std::size_t> part) {
-    RoundRequest request{.first = codec::Operation{.code = codec::OpCode::stage,
-                                                   .keyspace = operations_[part.front()].keyspace,
-                                                   .flags = flags(),
-                                                   .number = attempt_->more_lease_ms +
-                                                             lease_for_size_ms(operations_),
-                                                   .key2 = encoded_name_},
-                         .deadline = attempt_->deadline};
+    const codec::PrepareStep step{
+        .keyspace = operations_[part.front()].keyspace,
+        .name = encoded_name_,
+        .extra_lease_ms = attempt_->more_lease_ms + lease_for_size_ms(operations_),
+        .results_were_seen = attempt_->has_viewed};
+    RoundRequest request{.first = step.encode(), .deadline = attempt_->deadline};
     request.operations.reserve(part.size());
     for (const std::size_t i : part) {
       const codec::Operation& operation = request.operations.emplace_back(operations_[i]);
@@ -137,11 +134,11 @@ class TwoPhases : public std::enable_shared_from_this<TwoPhases> {
     for (const codec::KeyName& key : participants()) {
       codec::append_key_name(keys, key.keyspace, key.key);
     }
-    codec::Operation step = commit_step();
-    step.value = keys;
+    codec::CommitStep step = commit_step();
+    step.prepared_keys = keys;
     moments_.put_into(step);
     codec::CommandBuilder command;
-    command.add(step);
+    command.add(step.encode());
     for (const std::size_t i : left_) {
       command.add(operations_[i]);
     }

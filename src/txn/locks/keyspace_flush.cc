@@ -1,6 +1,7 @@
 #include "txn/locks/keyspace_flush.h"
 
 #include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/committed_results.h"
 #include "txn/locks/shard_lock.h"
 
@@ -47,13 +48,11 @@ class Emptying : public std::enable_shared_from_this<Emptying> {
       codec::append_key_name(shards, shard.keyspace, shard.key);
     }
     const std::string name = codec::encode_name(name_);
-    codec::Operation step{.code = codec::OpCode::commit,
-                          .keyspace = name_.anchor.keyspace,
-                          .key2 = name,
-                          .value = shards};
+    codec::CommitStep step{
+        .keyspace = name_.anchor.keyspace, .name = name, .prepared_keys = shards};
     sealed_.moments.put_into(step);
     codec::CommandBuilder command;
-    command.add(step);
+    command.add(step.encode());
     for (const codec::Operation& flush : flushes_) {
       if (!model::is_partitioned(flush.keyspace)) {
         command.add(flush);

@@ -1,6 +1,7 @@
 #include "txn/locks/lock_acquisition.h"
 
 #include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 
 #include <algorithm>
@@ -17,12 +18,12 @@ RoundRequest request_for(const std::vector<codec::KeyName>& keys, base::ByteView
                          Claimant claimant, base::Instant deadline) {
   RoundRequest request{.deadline = deadline};
   for (const codec::KeyName& key : keys) {
-    request.operations.push_back({.code = codec::OpCode::claim,
-                                  .keyspace = key.keyspace,
-                                  .flags = claimant.is_passing ? codec::kClaimPassing : 0,
-                                  .number = claimant.since,
-                                  .key = key.key,
-                                  .value = id});
+    const codec::LockStep step{.keyspace = key.keyspace,
+                               .key = key.key,
+                               .id = id,
+                               .rank = claimant.since,
+                               .is_passing = claimant.is_passing};
+    request.operations.push_back(step.encode());
   }
   return request;
 }

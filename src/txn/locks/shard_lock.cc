@@ -1,6 +1,6 @@
 #include "txn/locks/shard_lock.h"
 
-#include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "router/shard_walk.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
@@ -46,12 +46,11 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     for (const codec::KeyName& position : open) {
       const codec::KeyName& kept = *asked_.insert(position).first;
       keyspaces.push_back(kept.keyspace);
-      request.operations.push_back(
-          {.code = codec::OpCode::seal,
-           .keyspace = kept.keyspace,
-           .flags = request_.emptied.contains(kept.keyspace) ? 0 : codec::kSealKeeps,
-           .key = kept.key,
-           .key2 = encoded_name_});
+      const codec::LockShardStep step{.keyspace = kept.keyspace,
+                                      .position = kept.key,
+                                      .name = encoded_name_,
+                                      .flushes = request_.emptied.contains(kept.keyspace)};
+      request.operations.push_back(step.encode());
     }
     run_round(coordinator_, std::move(request),
               [self = shared_from_this(), of = std::move(keyspaces)](const RoundOutcome& outcome) {
@@ -63,7 +62,7 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
   struct Shard {
     std::string upper;
     bool is_drained = false;
-    std::int64_t moment = 0;  // as it was told
+    codec::PrepareTimestamp locked_at = {};
   };
 
   [[nodiscard]] bool is_sealed(const codec::KeyName& position) const {
@@ -104,20 +103,15 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     }
     const std::size_t before = sealed_.size();
     for (std::size_t i = 0; i < keyspaces.size(); ++i) {
-      codec::ResultReader reader(outcome.answers[i]);
-      codec::ResultValue lower;
-      codec::ResultValue upper;
-      codec::ResultValue drained;
-      codec::ResultValue moment;
-      if (!reader.take(lower) || !reader.take(lower) || !reader.take(upper) ||
-          !reader.take(drained) || !reader.take(moment)) {
+      const auto reply = codec::read_shard_lock_reply(outcome.answers[i]);
+      if (!reply.has_value()) {
         abort({base::ErrorCode::malformed, "the answer to a seal"});
         return;
       }
-      sealed_[{.keyspace = keyspaces[i], .key = std::string(lower.bytes)}] = {
-          .upper = std::string(upper.bytes),
-          .is_drained = drained.integer == 1,
-          .moment = moment.integer};
+      sealed_[{.keyspace = keyspaces[i], .key = std::string(reply->lower)}] = {
+          .upper = std::string(reply->upper),
+          .is_drained = reply->is_drained,
+          .locked_at = reply->locked_at};
     }
     const bool is_all = open_positions().empty();
     sealed_.size() > before || is_all ? go_on() : pause();
@@ -128,7 +122,7 @@ class Sealing : public std::enable_shared_from_this<Sealing> {
     sealed.shards.reserve(sealed_.size());
     for (const auto& [lower, shard] : sealed_) {
       sealed.shards.push_back(lower);
-      sealed.moments.note(shard.moment);
+      sealed.moments.note(shard.locked_at);
     }
     done_(std::move(sealed));
   }

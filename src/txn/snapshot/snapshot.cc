@@ -1,6 +1,7 @@
 #include "txn/snapshot/snapshot.h"
 
 #include "codec/result_value.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/two_phase_commit.h"
 
 #include <algorithm>
@@ -62,10 +63,10 @@ void Snapshot::on_visited(const std::vector<codec::Operation>& questions,
       is_kept = is_kept && std::max(status.held_ms, status.policy_ms) >= time_max_ms_;
     }
     if (!is_kept && questions[i].code == codec::OpCode::past_status) {
-      holds.push_back({.code = codec::OpCode::keep_past,
-                       .keyspace = questions[i].keyspace,
-                       .number = 2 * time_max_ms_,
-                       .number2 = moment_});
+      const codec::RetainVersionsStep step{.keyspace = questions[i].keyspace,
+                                           .duration_ms = 2 * time_max_ms_,
+                                           .retain_from = moment_};
+      holds.push_back(step.encode());
     }
   }
   if (!holds.empty()) {
@@ -129,10 +130,9 @@ void Snapshot::close(const std::vector<model::ShardId>& shards) {
   }
   RoundRequest request{.deadline = request_.deadline};
   for (const codec::KeyName& position : *positions) {
-    request.operations.push_back({.code = codec::OpCode::keep_past,
-                                  .keyspace = position.keyspace,
-                                  .deadline_ms = moment_,
-                                  .key = position.key});
+    const codec::RetainVersionsStep step{
+        .keyspace = position.keyspace, .position = position.key, .close_timestamp = moment_};
+    request.operations.push_back(step.encode());
   }
   run_round(
       coordinator_, std::move(request),

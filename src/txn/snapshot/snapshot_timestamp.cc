@@ -1,6 +1,7 @@
 #include "txn/snapshot/snapshot_timestamp.h"
 
 #include "codec/past.h"
+#include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/shard_lock.h"
@@ -33,11 +34,11 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
     std::vector<codec::Operation> holds;
     holds.reserve(operations_.size());
     for (const codec::Operation& each : operations_) {
-      holds.push_back({.code = codec::OpCode::keep_past,
-                       .keyspace = each.keyspace,
-                       .number = each.number,
-                       .number2 = each.number2,
-                       .key2 = each.key2});
+      const codec::RetainVersionsStep step{.keyspace = each.keyspace,
+                                           .owner = each.key2,
+                                           .duration_ms = each.number,
+                                           .retain_from = each.number2};
+      holds.push_back(step.encode());
     }
     ask_every_shard(coordinator_, std::move(holds), attempt_->deadline,
                     [self = shared_from_this()](const base::Result<PastStatuses>& statuses) {
@@ -156,12 +157,11 @@ class MomentFixing : public std::enable_shared_from_this<MomentFixing> {
   void unseal() {
     RoundRequest request{.deadline = coordinator_.background_deadline(), .is_clearing_up = true};
     for (const codec::KeyName& shard : shards_) {
-      request.operations.push_back({.code = codec::OpCode::seal,
-                                    .keyspace = shard.keyspace,
-                                    .flags = codec::kSealEnds,
-                                    .number = moment_,
-                                    .key = shard.key,
-                                    .key2 = encoded_name_});
+      const codec::UnlockShardStep step{.keyspace = shard.keyspace,
+                                        .position = shard.key,
+                                        .name = encoded_name_,
+                                        .resolution = {.timestamp = moment_}};
+      request.operations.push_back(step.encode());
     }
     run_round(coordinator_, std::move(request),
               [self = shared_from_this()](const RoundOutcome& outcome) {

@@ -1,17 +1,17 @@
-// What a shard's leader has to see to: claims and decisions whose transactions are not heard of.
-#include "kv/internal/steps.h"
+#include "kv/txn/find_unfinished.h"
+
+#include "codec/transaction.h"
 
 #include <string>
 #include <vector>
 
 namespace ostraka::kv {
 
-Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
+Unfinished find_unfinished(const ShardState& state, base::WallTime now, std::size_t max) {
   Unfinished found;
-  const Claims& claims = state_.claims;
+  const Claims& claims = state.claims;
   found.is_anything_left = claims.has_claims() || !claims.decisions().empty();
-  if (state_.meta.extent.frozen() ||
-      (claims.has_claims() && !state_.meta.extent.bounds().has_value())) {
+  if (state.meta.extent.frozen() || (claims.has_claims() && !state.meta.extent.bounds().has_value())) {
     return found;  // the neighbour takes all of it, or it is looked at again after the thaw
   }
   const std::int64_t overdue = now.as_milliseconds() - codec::kClaimLeaseMs;
@@ -24,13 +24,13 @@ Unfinished Steps::unfinished(base::WallTime now, std::size_t max) const {
       auto& kind = claim.is_staged() ? found.staged : found.lapsed;
       const std::string who(claim.is_staged() ? claim.name.view() : claim.id.view());
       if (kind.size() < max || kind.contains(who)) {
-        kind[who].push_back({.keyspace = state_.meta.extent.bounds()->keyspace, .key = row->key});
+        kind[who].push_back({.keyspace = state.meta.extent.bounds()->keyspace, .key = row->key});
       }
     }
   }
   if (const std::optional<KeyClaim>& seal = claims.seal();
       seal.has_value() && seal->heard_ms <= now.as_milliseconds() - codec::kSealLeaseMs) {
-    const model::ShardBounds& bounds = *state_.meta.extent.bounds();
+    const model::ShardBounds& bounds = *state.meta.extent.bounds();
     found.staged[std::string(seal->name.view())].push_back(
         {.keyspace = bounds.keyspace, .key = bounds.lower});
   }

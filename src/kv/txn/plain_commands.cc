@@ -1,18 +1,38 @@
-// Plain commands and reads where keys are claimed, and the reads of transactions.
+#include "kv/txn/plain_commands.h"
+
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "kv/internal/overlay.h"
 #include "kv/internal/past_operations.h"
-#include "kv/internal/steps.h"
 
 #include <algorithm>
+#include <iterator>
+#include <string>
 
 namespace ostraka::kv {
 
 using codec::Failure;
 using codec::OpCode;
 
-codec::Refusal Steps::refusal_for(std::optional<base::ByteView> key) const {
+bool can_be_tried(const codec::Operation& operation) {
+  const OpCode code = operation.code;
+  return (!codec::is_step(code) || code == OpCode::at_time) && !codec::is_about_many(code) &&
+         code != OpCode::run_script && code != OpCode::script_done;
+}
+
+// True also of a claim that is gone: whoever made it must not wait for ever.
+bool PlainCommands::has_turn(base::ByteView key, base::ByteView id) const {
+  const ClaimQueue* const queue = state_.claims.find(key);
+  if (queue == nullptr) {
+    return true;
+  }
+  const auto own = find_claim(*queue, id);
+  return own == queue->begin() || own == queue->end() ||
+         std::all_of(queue->begin(), std::next(own),
+                     [](const KeyClaim& c) { return c.is_passing; });
+}
+
+codec::Refusal PlainCommands::refusal_for(std::optional<base::ByteView> key) const {
   return {.refusals = state_.claims.refusals.count(),
           .version = state_.meta.applied.index.next().value() + state_.meta.merge.version_offset,
           .is_of_follower = !key.has_value(),
@@ -21,8 +41,8 @@ codec::Refusal Steps::refusal_for(std::optional<base::ByteView> key) const {
 
 // A read has to wait for writes that are staged: they may be committed, and seen elsewhere. A write
 // waits for whoever has the key to itself.
-std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
-                                                    const Reading& reading) const {
+std::optional<base::ByteView> PlainCommands::key_in_the_way(const Operation& operation,
+                                                            const Reading& reading) const {
   const OpCode code = operation.code;
   // A key at random need not be the latest news.
   if (!state_.claims.has_claims() || codec::has_no_key(code) || code == OpCode::random_key ||
@@ -62,7 +82,7 @@ std::optional<base::ByteView> Steps::key_in_the_way(const Operation& operation,
   return reads && planted(base::PlantedBug::kv_reads_past_staged) ? std::nullopt : found;
 }
 
-std::uint64_t Steps::last_refusal(Command command) const {
+std::uint64_t PlainCommands::last_refusal(Command command) const {
   const Refusals& refusals = state_.claims.refusals;
   std::uint64_t last = 0;
   for (const Operation& operation : command) {
@@ -79,7 +99,7 @@ std::uint64_t Steps::last_refusal(Command command) const {
   return last;
 }
 
-void Steps::note_refusal(Command command, std::uint64_t count) {
+void PlainCommands::note_refusal(Command command, std::uint64_t count) {
   Refusals& refusals = state_.claims.refusals;
   for (const Operation& operation : command) {
     if (codec::is_about_many(operation.code)) {
@@ -94,7 +114,7 @@ void Steps::note_refusal(Command command, std::uint64_t count) {
 }
 
 // Its leader has met a claim, or a key of another shard. Nobody knows which keys it would have had.
-bool Steps::turn_away_script(const Operation& done, Writer& out) {
+bool PlainCommands::turn_away_script(const Operation& done, Writer& out) {
   if ((done.flags & (codec::kScriptMetClaim | codec::kScriptFollows | codec::kScriptSpreads)) ==
       0) {
     return false;
@@ -111,7 +131,7 @@ bool Steps::turn_away_script(const Operation& done, Writer& out) {
   return true;
 }
 
-base::Status Steps::execute_plain(Command command, model::LogIndex version, Writer& out) {
+base::Status PlainCommands::execute(Command command, model::LogIndex version, Writer& out) {
   if (command.size() == 1 && command.front().code == OpCode::script_done &&
       turn_away_script(command.front(), out)) {
     return {};
@@ -145,7 +165,7 @@ base::Status Steps::execute_plain(Command command, model::LogIndex version, Writ
   return operations_.execute(command, version, out);
 }
 
-base::Status Steps::read(const Operation& operation, Reading& reading, Writer& out) {
+base::Status PlainCommands::read(const Operation& operation, Reading& reading, Writer& out) {
   if (operation.code == OpCode::follows) {
     return {};  // outside the log its router keeps the order
   }
@@ -171,7 +191,7 @@ base::Status Steps::read(const Operation& operation, Reading& reading, Writer& o
   return operation.code == OpCode::view ? view(operation, out) : operations_.read(operation, out);
 }
 
-base::Status Steps::view(const Operation& operation, Writer& out) {
+base::Status PlainCommands::view(const Operation& operation, Writer& out) {
   const auto inner = codec::operations_of(operation.value);
   const auto earlier = static_cast<std::size_t>(operation.number);
   if (!inner.has_value() || earlier > inner->size() || !std::ranges::all_of(*inner, can_be_tried) ||

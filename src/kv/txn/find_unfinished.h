@@ -1,0 +1,19 @@
+// Finds the work of transaction recovery in a shard: locks, write intents and transaction records
+// whose lease has run out.
+//
+// Threads: the shard's reactor.
+#pragma once
+
+#include "base/time.h"
+#include "kv/internal/shard_state.h"
+#include "kv/unfinished.h"
+
+#include <cstddef>
+
+namespace ostraka::kv {
+
+// Returns about `max` transactions at most.
+[[nodiscard]] Unfinished find_unfinished(const ShardState& state, base::WallTime now,
+                                         std::size_t max);
+
+}  // namespace ostraka::kv

@@ -1,0 +1,65 @@
+// Non-transactional commands and reads in a shard that holds locks, and the reads of transactions.
+//
+// A command that conflicts with a lock is refused without any effect, and its router retries it.
+// The shard counts refusals, so that a later command of the same pipeline cannot overtake a refused
+// one. A Status error means that the engine failed. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/operation.h"
+#include "codec/result_value.h"
+#include "codec/transaction.h"
+#include "kv/internal/operations.h"
+#include "kv/internal/shard_state.h"
+
+#include <cstdint>
+#include <limits>
+#include <optional>
+#include <span>
+
+namespace ostraka::kv {
+
+class PlainCommands {
+ public:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+  using Command = std::span<const Operation>;
+
+  // Of one read command.
+  struct Reading {
+    bool heeds_claims = true;
+    bool is_in_log = false;  // every replica has to name the same key in the way
+    // A walk does not wait for what was staged later.
+    std::uint64_t horizon = std::numeric_limits<std::uint64_t>::max();
+    base::ByteView id = {};  // of a transaction, whose own seal is not in its way
+    std::optional<codec::Refusal> refusal = {};  // of all of the command
+  };
+
+  PlainCommands(ShardState& state, Operations& operations)
+      : state_(state), operations_(operations) {}
+
+  // Like Operations::execute() and Operations::read(), after a check for conflicting locks.
+  [[nodiscard]] base::Status execute(Command command, model::LogIndex version, Writer& out);
+  [[nodiscard]] base::Status read(const Operation& operation, Reading& reading, Writer& out);
+
+  // Whether the lock of transaction `id` on the key is granted.
+  [[nodiscard]] bool has_turn(base::ByteView key, base::ByteView id) const;
+  // Without a key: for a command that follows a refused command in its pipeline.
+  [[nodiscard]] codec::Refusal refusal_for(std::optional<base::ByteView> key) const;
+
+ private:
+  [[nodiscard]] bool turn_away_script(const Operation& done, Writer& out);
+  [[nodiscard]] std::optional<base::ByteView> key_in_the_way(const Operation& operation,
+                                                             const Reading& reading) const;
+  [[nodiscard]] std::uint64_t last_refusal(Command command) const;
+  void note_refusal(Command command, std::uint64_t count);
+  [[nodiscard]] base::Status view(const Operation& operation, Writer& out);
+
+  ShardState& state_;
+  Operations& operations_;
+};
+
+// Whether a transaction may have it done later, or look at what it would do.
+[[nodiscard]] bool can_be_tried(const codec::Operation& operation);
+
+}  // namespace ostraka::kv
