@@ -16,7 +16,6 @@ ostraka_module(
     internal/reads_in_log.cc
     internal/shard_routers.cc
     internal/sharded_session.cc
-    internal/sharded_session_claims.cc
     internal/sharded_session_scatter.cc
     internal/sharded_waits.cc
     internal/wait_frames.cc
@@ -29,6 +28,7 @@ ostraka_module(
     sharded/command_route.cc
     sharded/commit_wait.cc
     sharded/scatter.cc
+    sharded/shard_pipelines.cc
     sharded/sharded_context.cc
     waiting_room.cc
   HEADERS
@@ -73,6 +73,7 @@ ostraka_module(
     internal/write_queue_time.h
     internal/write_run.h
     sharded/session_services.h
+    sharded/shard_pipelines.h
   DEPS base model port codec protocol/core kv replica peer
   TESTS cluster_router_test.cc cluster_world_test.h frame_size_test.cc frames_test.cc
         moving_world_test.cc moving_world_test.h order_test.cc overload_test.cc

@@ -23,6 +23,7 @@ ostraka_module(
     coordinator.cc
     locks/key_locks.cc
     locks/keyspace_flush.cc
+    locks/keyspace_locks.cc
     locks/lock_acquisition.cc
     locks/shard_lock.cc
     recovery.cc
@@ -33,10 +34,12 @@ ostraka_module(
   HEADERS
     transaction_layer.h
   INTERNAL_HEADERS
+    buffer/buffered_command.h
     buffer/cross_shard.h
     buffer/cross_shard_run.h
     buffer/cross_shard_scripts.h
     buffer/interactive_transaction.h
+    buffer/keyspace_operations.h
     buffer/keyspace_scan.h
     buffer/keyspace_swap.h
     buffer/txn_buffer.h
@@ -50,6 +53,7 @@ ostraka_module(
     coordinator.h
     locks/key_locks.h
     locks/keyspace_flush.h
+    locks/keyspace_locks.h
     locks/lock_acquisition.h
     locks/shard_lock.h
     recovery.h

@@ -7,6 +7,7 @@
 #include "txn/locks/keyspace_flush.h"
 #include "txn/locks/lock_acquisition.h"
 #include "txn/snapshot/snapshot_timestamp.h"
+#include "txn/buffer/buffered_command.h"
 
 #include <algorithm>
 #include <utility>
@@ -161,7 +162,7 @@ void CommandRun::run_in_workspace() {
       coordinator_, attempt_,
       Workspace::Terms{.patience = kStagedPatience, .may_seal = true, .began = began_});
   // Also what has failed is committed, as nothing: its error is that of the workspace.
-  workspace->execute(command_, [self = shared_from_this(), workspace](router::Answer answer) {
+  execute_in_buffer(workspace, command_, [self = shared_from_this(), workspace](router::Answer answer) {
     if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
       self->on_tried(std::move(answer));  // whatever it has read: it has done nothing
       return;

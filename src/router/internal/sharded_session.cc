@@ -5,6 +5,7 @@
 #include "codec/collection.h"
 #include "codec/result_value.h"
 #include "router/sharded/commit_wait.h"
+#include "codec/transaction.h"
 
 #include <algorithm>
 #include <utility>
@@ -15,6 +16,10 @@ namespace {
 
 // A shard that says so twice may be behind the map, not in front of it: it is given more time.
 constexpr std::uint32_t kPauseDoublingsMax = 4;
+// Most claims are gone within a round of the log: so often a call is simply sent again.
+constexpr std::uint32_t kPlainTries = 2;
+constexpr std::uint32_t kClaimedDoublingsMax = 5;
+constexpr base::Duration kClaimedPause = base::Duration::microseconds(500);
 
 bool is_wrong_shard(const base::Result<base::ByteView>& results) {
   return results.has_value() && codec::is_sole_failure(*results, codec::Failure::wrong_shard);
@@ -57,6 +62,33 @@ bool has_passed_returned_call(const RoutedCall& read) {
   return false;
 }
 
+void note_refusal(ShardCall& part, const codec::Refusal& refusal) {
+  RoutedCall& routed = *part.of;
+  ShardEntry& entry = *part.branch->entry;
+  entry.refusals = std::max(entry.refusals, refusal.refusals);
+  if (refusal.is_of_follower) {
+    return;
+  }
+  ++routed.claims_met;
+  // A walk has no keys to queue for. It waits for what was staged before it came, and no longer.
+  if (!routed.walks) {
+    routed.runs_alone = routed.claims_met > kPlainTries;
+  } else if (routed.call->read_only && routed.scattered == nullptr &&
+             (!routed.horizon.has_value() || routed.horizon->map_number != routed.map_number)) {
+    routed.horizon = {.map_number = routed.map_number, .version = refusal.version};
+  }
+}
+
+// Of a read: it is done again behind what it should have seen.
+bool has_passed_another(const RoutedCall& routed) {
+  for (const RoutedCall* call = routed.earlier; call != nullptr; call = call->earlier) {
+    if (call->was_turned_away && call->shard == routed.shard && (call->keys & routed.keys) != 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 void ShardCall::complete(const base::Result<base::ByteView>& results) {
@@ -69,12 +101,7 @@ ShardedSession::~ShardedSession() {
     walk_->session_lives = false;
   }
   context_.forget(*this);
-  for (const std::unique_ptr<Branch>& branch : branches_) {
-    branch->session.reset();  // ends what was sent there
-  }
-  for (std::unique_ptr<Branch>& branch : branches_) {
-    context_.routers.give_back(std::move(branch));
-  }
+  pipelines_.close();
   while (first_ != nullptr) {
     if (first_->run != nullptr) {
       first_->run->abandon();
@@ -106,7 +133,7 @@ void ShardedSession::submit(Call& call) {
   link(routed, call);
   if (calls_ == 1) {
     map_number_ = context_.map_number();
-    window_ = kWindowOpen;
+    pipelines_.open_window();
   }
   const bool waits = context_.map().has_commit_waits() && begin_commit_wait(routed);
   start(routed, /*in_turn=*/!waits && is_settled());
@@ -177,8 +204,8 @@ void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
 // May answer at once.
 void ShardedSession::ask(ShardCall& part, model::ShardId shard, base::Buffer command) {
   const Call& call = *part.of->call;
-  Branch& branch = branch_to(shard);
-  part.command = keep_order(branch, *part.of, std::move(command));
+  Branch& branch = pipelines_.branch_to(shard);
+  part.command = pipelines_.keep_order(branch, *part.of, std::move(command));
   ++branch.calls;
   part.branch = &branch;
   part.read_only = call.read_only;
@@ -220,8 +247,10 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
   const base::Buffer command = std::exchange(part.command, base::Buffer());
   const bool turned_away = is_turned_away(part, results);
   routed.was_turned_away |= turned_away;
-  window_ += window_ == kWindowOpen || turned_away ? 0 : 1;
-  release(*part.branch);
+  if (!turned_away) {
+ pipelines_.grow_window();
+ }
+  pipelines_.release(*part.branch);
   const bool has_retries = waiting_ + holding_up_ > 0;
   const bool comes_back =
       has_come_back(results) || (has_retries && routed.call->read_only && !ending_ &&
@@ -306,25 +335,55 @@ void ShardedSession::unlink(RoutedCall& routed) {
   routed.renew();
 }
 
-Branch& ShardedSession::branch_to(model::ShardId shard) {
-  const auto place = std::ranges::lower_bound(
-      branches_, shard, {}, [](const std::unique_ptr<Branch>& each) { return each->shard; });
-  if (place != branches_.end() && (*place)->shard == shard) {
-    return **place;
+bool ShardedSession::is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results) {
+  RoutedCall& routed = *part.of;
+  if (ending_ || !results.has_value()) {
+    return false;
   }
-  return **branches_.insert(place, context_.routers.take_branch(shard));
+  if (codec::is_sole_failure(*results, codec::Failure::several_shards)) {
+    routed.spreads = true;
+    routed.runs_alone = true;
+  } else if (codec::is_sole_failure(*results, codec::Failure::claimed)) {
+    note_refusal(part, codec::read_refusal(*results).value_or(codec::Refusal()));
+  } else {
+    return routed.call->read_only && waiting_ + holding_up_ > 0 && has_passed_another(routed);
+  }
+  ++context_.counters.turned_away;
+  pipelines_.on_refusal(*part.branch);
+  return true;
 }
 
-void ShardedSession::release(Branch& branch) {
-  --branch.calls;
-  if (branch.calls > 0 || ending_) {
-    return;
+void ShardedSession::turn_back(RoutedCall& routed) {
+  routed.returned = true;
+  routed.retry_at = context_.executor.now();
+  if (routed.claims_met > 0 && !routed.runs_alone) {
+    routed.retry_at =
+        routed.retry_at +
+        kClaimedPause * (std::int64_t{1} << std::min(routed.claims_met - 1, kClaimedDoublingsMax));
   }
-  const auto place = std::ranges::lower_bound(
-      branches_, branch.shard, {}, [](const std::unique_ptr<Branch>& each) { return each->shard; });
-  std::unique_ptr<Branch> idle = std::move(*place);
-  branches_.erase(place);
-  context_.routers.give_back(std::move(idle));
+  wait(routed);
+}
+
+bool ShardedSession::is_held_back(const RoutedCall& routed) const {
+  if (routed.runs_alone) {
+    return first_ != &routed && (walk_ == nullptr || (walk_->earlier & routed.keys) != 0);
+  }
+  return pipelines_.is_full(routed.shard);
+}
+
+void ShardedSession::run_alone(RoutedCall& routed) {
+  routed.sent = true;
+  ++holding_up_;
+  if (walk_ != nullptr) {
+    walk_->blocked |= routed.keys;
+  }
+  routed.run = services_.transactions.make_command_transaction(
+      routed, [this, &routed](const Answer& answer) {
+        routed.sent = false;
+        --holding_up_;
+        finish(routed, view_of(answer));
+      });
+  routed.run->start();
 }
 
 base::Instant ShardedSession::advance(base::Instant now) {

@@ -13,12 +13,12 @@
 #include "router/sharded/routed_call.h"
 #include "router/sharded/session_services.h"
 #include "router/sharded/sharded_context.h"
+#include "router/sharded/shard_pipelines.h"
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <vector>
 
 namespace ostraka::router {
 
@@ -66,13 +66,8 @@ class ShardedSession {
   void hold_up(RoutedCall& routed);
   void on_piece(ShardCall& part, const base::Result<base::ByteView>& results, bool goes_again);
   void end_round(RoutedCall& routed);
-  // Where there are transactions over shards.
-  [[nodiscard]] base::Buffer keep_order(Branch& branch, const RoutedCall& routed,
-                                        base::Buffer command);
   // Whether the answer does not count, and the call has to go again.
   [[nodiscard]] bool is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results);
-  void note_refusal(ShardCall& part, const codec::Refusal& refusal);
-  [[nodiscard]] bool has_passed_another(const RoutedCall& routed) const;
   void turn_back(RoutedCall& routed);
   [[nodiscard]] bool is_held_back(const RoutedCall& routed) const;
   void run_alone(RoutedCall& routed);
@@ -81,8 +76,6 @@ class ShardedSession {
   void wait(RoutedCall& routed);
   void come_back(RoutedCall& routed);
   void on_answer(ShardCall& part, const base::Result<base::ByteView>& results);
-  Branch& branch_to(model::ShardId shard);
-  void release(Branch& branch);
   void finish(RoutedCall& routed, const base::Result<base::ByteView>& results);
   [[nodiscard]] bool has_come_back(const base::Result<base::ByteView>& results) const;
   void mark_overtaken(const RoutedCall& done, base::ByteView command);
@@ -91,11 +84,9 @@ class ShardedSession {
   [[nodiscard]] std::optional<base::Error> reason_to_end(const RoutedCall& routed,
                                                          base::Instant now) const;
 
-  static constexpr std::size_t kWindowOpen = ~std::size_t{0};
-
   SessionServices& services_;
   ShardedContext& context_;
-  std::vector<std::unique_ptr<Branch>> branches_;  // with something in flight; by shard
+  ShardPipelines pipelines_{services_};
   RoutedCall* first_ = nullptr;
   RoutedCall* last_ = nullptr;
   std::size_t calls_ = 0;
@@ -103,7 +94,6 @@ class ShardedSession {
   std::size_t waiting_ = 0;
   std::size_t holding_up_ = 0;        // sent to several shards, and may have to go again
   std::uint64_t map_number_ = 0;      // by which everything in flight was sent
-  std::size_t window_ = kWindowOpen;  // calls in flight to one shard
   Walk* walk_ = nullptr;
   bool ending_ = false;
 };

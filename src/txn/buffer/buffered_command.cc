@@ -1,10 +1,10 @@
-// A whole command in a workspace: its guards first, then its operations in order, as many at once
-// as have one key each.
+#include "txn/buffer/buffered_command.h"
+
 #include "base/planted_bug.h"
 #include "codec/result_value.h"
 #include "router/sharded/commit_wait.h"
 #include "txn/buffer/cross_shard.h"
-#include "txn/buffer/txn_buffer.h"
+#include "txn/buffer/keyspace_operations.h"
 #include "txn/snapshot/snapshot.h"
 
 #include <algorithm>
@@ -72,7 +72,7 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
 
   void perform_alone(const codec::Operation& operation, router::OnAnswer done) {
     if (codec::is_about_many(operation.code)) {
-      workspace_->perform_about_many(operation, std::move(done));
+      perform_on_keyspace(workspace_, operation, std::move(done));
     } else if (has_several_keys(operation)) {
       perform_apart(workspace_, operation, std::move(done));
     } else {
@@ -100,33 +100,34 @@ class CommandInWorkspace : public std::enable_shared_from_this<CommandInWorkspac
   std::string results_;
 };
 
-}  // namespace
-
-void Workspace::execute(base::Buffer command, router::OnAnswer done) {
-  auto operations = codec::operations_of(command.view());
-  if (!operations.has_value()) {
-    fail(operations.error());  // the empty command tells it
-  }
-  const base::Duration wait = commit_wait_left(command.view());
-  const auto run = std::make_shared<CommandInWorkspace>(
-      shared_from_this(), std::move(command),
-      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done));
-  if (wait > base::Duration()) {
-    coordinator_.errands.after(wait, [run] { run->judge_guards(); });
-  } else {
-    run->judge_guards();
-  }
-}
-
 // Before the first look, not before the commit: meanwhile no key of it is held, or can change.
-base::Duration Workspace::commit_wait_left(base::ByteView command) const {
-  const bool is_at_a_time = terms_.snapshot != nullptr && terms_.snapshot->is_of_client();
-  if (!terms_.began.has_value() || is_at_a_time ||
+base::Duration commit_wait_left(const Workspace& buffer, base::ByteView command) {
+  const Workspace::Terms& terms = buffer.terms();
+  const bool is_at_a_time = terms.snapshot != nullptr && terms.snapshot->is_of_client();
+  if (!terms.began.has_value() || is_at_a_time ||
       planted(base::PlantedBug::router_transaction_does_not_wait)) {
     return {};
   }
-  const router::ShardedContext& context = coordinator_.context;
-  return *terms_.began + router::commit_wait_of(context.map(), command) - context.executor.now();
+  const router::ShardedContext& context = buffer.coordinator().context;
+  return *terms.began + router::commit_wait_of(context.map(), command) - context.executor.now();
+}
+
+}  // namespace
+
+void execute_in_buffer(const std::shared_ptr<Workspace>& buffer, base::Buffer command, router::OnAnswer done) {
+  auto operations = codec::operations_of(command.view());
+  if (!operations.has_value()) {
+    buffer->fail(operations.error());  // the empty command tells it
+  }
+  const base::Duration wait = commit_wait_left(*buffer, command.view());
+  const auto run = std::make_shared<CommandInWorkspace>(
+      buffer, std::move(command),
+      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done));
+  if (wait > base::Duration()) {
+    buffer->coordinator().errands.after(wait, [run] { run->judge_guards(); });
+  } else {
+    run->judge_guards();
+  }
 }
 
 }  // namespace ostraka::txn

@@ -4,6 +4,7 @@
 #include "port/script.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/locks/key_locks.h"
+#include "txn/buffer/buffered_command.h"
 
 #include <algorithm>
 #include <optional>
@@ -91,7 +92,7 @@ class SpreadScripts::Run final : public port::ScriptState,
  private:
   void send(base::Buffer command) {
     sent_at_ = owner_.context_.executor.now();
-    workspace_->execute(std::move(command), [weak = weak_from_this()](router::Answer answer) {
+    execute_in_buffer(workspace_, std::move(command), [weak = weak_from_this()](router::Answer answer) {
       const std::shared_ptr<Run> self = weak.lock();
       if (self == nullptr) {
         return;

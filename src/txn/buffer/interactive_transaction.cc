@@ -2,6 +2,7 @@
 
 #include "txn/buffer/txn_buffer.h"
 #include "txn/locks/key_locks.h"
+#include "txn/buffer/buffered_command.h"
 
 #include <cstdint>
 #include <deque>
@@ -75,7 +76,7 @@ class OpenTransaction final : public router::Transaction {
       }
     }
     if (!first.commits) {
-      workspace_->execute(first.call->command, [alive = alive_](const router::Answer& answer) {
+      execute_in_buffer(workspace_, first.call->command, [alive = alive_](const router::Answer& answer) {
         if (*alive != nullptr) {
           (*alive)->end_first(router::view_of(answer));
         }

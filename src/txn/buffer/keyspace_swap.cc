@@ -2,6 +2,7 @@
 
 #include "codec/result_value.h"
 #include "txn/buffer/cross_shard_run.h"
+#include "txn/buffer/keyspace_operations.h"
 
 #include <algorithm>
 #include <array>
@@ -27,7 +28,7 @@ class Swap : public std::enable_shared_from_this<Swap> {
 
   // All names first: so a keyspace with too many is refused before any value has travelled.
   void list_keys() {
-    workspace_->perform_about_many({.code = codec::OpCode::scan,
+    perform_on_keyspace(workspace_, {.code = codec::OpCode::scan,
                                     .keyspace = sides_.at(side_),
                                     .number = kSwappedAtOnce,
                                     .key = position_},

@@ -335,4 +335,73 @@ void Workspace::end(Look& look, const base::Status& status) {
   }
 }
 
+// Each key begins with its removal from here on, so that a look at it needs nothing else.
+void Workspace::empty(model::KeyspaceId keyspace) {
+  emptied_.insert(keyspace);
+  has_written_ = true;
+  for (Keys::value_type& key : keys_) {
+    if (key.first.keyspace == keyspace) {
+      key.second.writes.clear();
+      add_removal(key);
+    }
+  }
+}
+
+void Workspace::rely_on(const codec::Operation& check, std::int64_t records) {
+  // The commit walks all of it again, in one entry: more would hold up the home shard.
+  constexpr std::int64_t kWalkedMax = 200'000;
+  if (terms_.snapshot != nullptr || model::is_partitioned(check.keyspace)) {
+    return;
+  }
+  hold(walked_.emplace_back(codec::command_of({&check, 1})).size());
+  walked_records_ += records;
+  if (walked_records_ > kWalkedMax) {
+    fail({base::ErrorCode::too_large, "a transaction over shards walks " +
+                                          std::to_string(kWalkedMax) +
+                                          " keys of databases 0 to 15 at most"});
+  }
+}
+
+void Workspace::add_removal(Keys::value_type& key) {
+  add_write(key, {.code = OpCode::remove, .keyspace = key.first.keyspace, .key = key.first.key}, 0);
+}
+
+std::vector<base::ByteView> Workspace::written_in(model::KeyspaceId keyspace) const {
+  std::vector<base::ByteView> written;
+  for (auto key = keys_.lower_bound({.keyspace = keyspace, .key = {}});
+       key != keys_.end() && key->first.keyspace == keyspace; ++key) {
+    if (!key->second.writes.empty()) {
+      written.emplace_back(key->first.key);
+    }
+  }
+  return written;
+}
+
+void Workspace::seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
+                     std::move_only_function<void(base::Status)> done) {
+  if (keyspaces.empty() || failure_.has_value()) {
+    coordinator_.errands.soon([then = std::move(done), failure = failure_]() mutable {
+      then(failure.has_value() ? std::unexpected(*failure) : base::Status());
+    });
+    return;
+  }
+  keyspace_locks_.take(std::move(keyspaces), std::move(emptied),
+      [self = shared_from_this(), then = std::move(done)](const base::Status& locked) mutable {
+        if (!locked.has_value()) {
+          self->fail(locked.error());
+        }
+        then(locked);
+      });
+}
+
+void Workspace::lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second, std::move_only_function<void(base::Status)> done) {
+  std::set<model::KeyspaceId> keyspaces;
+  for (const model::KeyspaceId each : {first, second}) {
+    if (terms_.may_seal && model::is_partitioned(each) && !keyspace_locks_.has(each)) {
+      keyspaces.insert(each);
+    }
+  }
+  seal(std::move(keyspaces), {}, std::move(done));
+}
+
 }  // namespace ostraka::txn

@@ -13,6 +13,7 @@
 #include "codec/transaction.h"
 #include "txn/commit/round.h"
 #include "txn/coordinator.h"
+#include "txn/locks/keyspace_locks.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -56,21 +57,18 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   Workspace& operator=(const Workspace&) = delete;
   ~Workspace();
 
-  // Any command, as if it were done now. Errors, all definite: conflict; too_large; unsupported
-  // (it goes over keys that it does not name, and may not); those of shards.
-  void execute(base::Buffer command, router::OnAnswer done);
   // Operations with one key each, all shards at once. What they point to may go when it returns.
   void perform(const std::vector<codec::Operation>& operations, OnAnswers done);
   // Reads, as the shards answer them; nothing is remembered.
   void look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
-  // One that goes over keys which it does not name. What it points to is kept by `done`.
-  void perform_about_many(const codec::Operation& operation, router::OnAnswer done);
+  // Takes the shard locks of those of the two keyspaces that need them, if the terms allow it.
+  void lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second, std::move_only_function<void(base::Status)> done);
   // Of a keyspace that it has walked over: no key of it counts any more.
   void empty(model::KeyspaceId keyspace);
   // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
   // were looked at.
   void rely_on(const codec::Operation& check, std::int64_t records);
-  // Releases the claims of the attempt. Errors: as above; unknown_outcome.
+  // Releases the claims of the attempt. Errors: those of execute_in_buffer(); unknown_outcome.
   void commit(std::move_only_function<void(base::Status)> done);
   // Of what cannot go on: nothing of it will be committed.
   void fail(const base::Error& error) { failure_ = failure_.value_or(error); }
@@ -84,6 +82,7 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   // All that it has used, or tried to.
   void add_keys_to(std::set<codec::KeyName>& keys) const;
   [[nodiscard]] Coordinator& coordinator() const { return coordinator_; }
+  [[nodiscard]] const Terms& terms() const { return terms_; }
   // Null: it takes none.
   [[nodiscard]] const KeyLocks* locks() const { return terms_.locks.get(); }
   [[nodiscard]] Attempt& attempt() const { return *attempt_; }
@@ -111,18 +110,12 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   void add_write(Keys::value_type& key, const codec::Operation& operation, std::int64_t time_ms);
   void end(Look& look, const base::Status& status);
   void hold(std::size_t bytes);
-
-  // workspace_command.cc
-  [[nodiscard]] base::Duration commit_wait_left(base::ByteView command) const;
-
-  // workspace_many.cc
-  [[nodiscard]] bool can_do_about_many(const codec::Operation& operation) const;
   void add_removal(Keys::value_type& key);
   void seal(std::set<model::KeyspaceId> keyspaces, std::set<model::KeyspaceId> emptied,
             std::move_only_function<void(base::Status)> done);
-  void seal_all(std::move_only_function<void(base::Status)> done);
 
-  // workspace_commit.cc
+  // txn_buffer_commit.cc
+  void seal_all(std::move_only_function<void(base::Status)> done);
   void check_reads(std::move_only_function<void(base::Status)> done);
   void commit_writes(std::move_only_function<void(base::Status)> done);
 
@@ -130,7 +123,7 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   router::RouterLoad& load_;  // for the destructor, which may run after the coordinator's
   const std::shared_ptr<Attempt> attempt_;
   const Terms terms_;
-  std::set<model::KeyspaceId> sealed_;
+  KeyspaceLocks keyspace_locks_{coordinator_, attempt_};
   std::set<model::KeyspaceId> emptied_;
   Keys keys_;
   std::vector<std::string> walked_;  // commands of rely_on()

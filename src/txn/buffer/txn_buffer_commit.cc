@@ -39,6 +39,18 @@ void Workspace::commit(std::move_only_function<void(base::Status)> done) {
   }
 }
 
+// What it stages ends with the seal of its shard: behind a flush there, and by whoever ends that.
+void Workspace::seal_all(std::move_only_function<void(base::Status)> done) {
+  std::set<model::KeyspaceId> keyspaces = emptied_;
+  for (const auto& [name, key] : keys_) {
+    if (!keyspace_locks_.has(name.keyspace)) {
+      keyspaces.insert(name.keyspace);
+    }
+  }
+  std::erase_if(keyspaces, [](model::KeyspaceId each) { return !model::is_partitioned(each); });
+  seal(std::move(keyspaces), emptied_, std::move(done));
+}
+
 // Each key was as it was read from then until now, so all of them were when the last one was read.
 // That takes no entry, and keeps no writer waiting.
 void Workspace::check_reads(std::move_only_function<void(base::Status)> done) {
