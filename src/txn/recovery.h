@@ -1,7 +1,32 @@
-// Ends what transactions over shards have left in the shards that this node leads, when their own
-// nodes have not within the lease: each as its record or its witnesses say; else it is aborted.
+// Transaction recovery: finishes transactions whose coordinator has failed or is too slow.
 //
-// It looks only at shards that have something. Threads: one reactor.
+// Each node periodically inspects the shards that it leads and that hold locks or transaction
+// records. It acts on entries whose lease has run out:
+// - A lock without a write intent is dropped. The shard checks the lease again when it applies the
+//   step, so a lock that was renewed meanwhile stays.
+// - For a write intent or a shard lock, recovery sends a CheckStatusStep to the primary key, or to
+//   every participant key of a parallel commit. One reply of `committed` or `aborted` decides. If
+//   all replies are `prepared`, the commit condition of commit/parallel_commit.h decides. Recovery
+//   then resolves the keys in its own shard.
+// - For a commit record, recovery resolves all keys that the record lists, and then removes it.
+// - An abort record is removed after the transaction's commit deadline.
+//
+// Invariant: recovery reaches the same outcome as the coordinator and as recovery on any other
+// node. It never infers an outcome from a timeout. A status check goes through the shard's log, and
+// a reply of `aborted` makes that shard refuse a later commit or prepare. Leases therefore affect
+// only when recovery starts.
+//
+// Failures:
+// - A status check gets no reply, and no other reply decides: nothing is resolved, and the next
+//   inspection asks again. The keys stay blocked meanwhile.
+// - The coordinator is still alive: the order in the log decides, and a coordinator that loses
+//   retries with a new attempt.
+// - This node fails or loses the leadership: the next leader finds the same replicated state. All
+//   steps are idempotent.
+// - The keyspace with the record was dropped: the transaction counts as aborted. This case and
+//   unsafe recovery of a shard can lose a record, and then a transaction may be applied in part.
+//
+// Design: docs/design/0017-transactions.md. Threads: one reactor.
 #pragma once
 
 #include "codec/transaction.h"

@@ -1,9 +1,27 @@
-// fix_moment: one moment of all shards of some keyspaces, which parts their writes as an instant of
-// real time does, whatever their clocks say.
+// Snapshot timestamp: chooses one MVCC timestamp for all shards of some keyspaces, for a backup.
 //
-// All of them keep their past first. Then those of keyspaces that are cut are sealed, so that none
-// writes while another one has not closed the moment yet; the home shard closes it meanwhile.
-// Threads: one reactor.
+// 1. Every shard starts to retain old versions (RetainVersionsStep).
+// 2. All shards of the sharded keyspaces are locked (txn/locks/shard_lock.h). The candidate is the
+//    latest of their clocks.
+// 3. If the meta shard takes part, it closes the later of the candidate and its own clock, and that
+//    becomes the timestamp.
+// 4. Each locked shard closes the timestamp in the entry that unlocks it (UnlockShardStep).
+//
+// Invariant: the timestamp divides the writes as an instant of real time between the request and
+// the reply would, whatever the clocks say. No shard writes above the timestamp while another shard
+// can still write at or below it. The snapshot therefore contains every write that was acknowledged
+// before the request, and no write that began after the reply.
+//
+// Failures (no data is changed, so all errors are definite):
+// - Steps 2 and 3 take more than about half a second: the shards are unlocked, because clients are
+//   waiting, and the caller retries after `conflict`.
+// - A lock is already gone in step 4, or the unlock gets no reply: that shard may have written
+//   below the timestamp after others wrote above it. The timestamp is discarded, with `conflict`.
+// - The timestamp would be far ahead of a shard with a retention policy: clocks_differ, unless the
+//   request has codec::kPastAnyDistance.
+// - The coordinator fails: recovery (txn/recovery.h) ends the locks, and the retention expires.
+//
+// Design: docs/design/0018-the-past.md. Threads: one reactor.
 #pragma once
 
 #include "codec/operation.h"
