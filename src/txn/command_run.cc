@@ -2,12 +2,12 @@
 
 #include "codec/collection.h"
 #include "codec/result_value.h"
+#include "txn/buffer/buffered_command.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/keyspace_flush.h"
 #include "txn/locks/lock_acquisition.h"
 #include "txn/snapshot/snapshot_timestamp.h"
-#include "txn/buffer/buffered_command.h"
 
 #include <algorithm>
 #include <utility>
@@ -162,20 +162,21 @@ void CommandRun::run_in_workspace() {
       coordinator_, attempt_,
       Workspace::Terms{.patience = kStagedPatience, .may_seal = true, .began = began_});
   // Also what has failed is committed, as nothing: its error is that of the workspace.
-  execute_in_buffer(workspace, command_, [self = shared_from_this(), workspace](router::Answer answer) {
-    if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
-      self->on_tried(std::move(answer));  // whatever it has read: it has done nothing
-      return;
-    }
-    workspace->commit(
-        [self, workspace, results = std::move(answer)](const base::Status& status) mutable {
-          if (!status.has_value()) {
-            workspace->add_keys_to(self->keys_);
-            results = std::unexpected(status.error());
-          }
-          self->on_tried(std::move(results));
-        });
-  });
+  execute_in_buffer(
+      workspace, command_, [self = shared_from_this(), workspace](router::Answer answer) {
+        if (answer.has_value() && codec::is_sole_failure(*answer, codec::Failure::script_ended)) {
+          self->on_tried(std::move(answer));  // whatever it has read: it has done nothing
+          return;
+        }
+        workspace->commit(
+            [self, workspace, results = std::move(answer)](const base::Status& status) mutable {
+              if (!status.has_value()) {
+                workspace->add_keys_to(self->keys_);
+                results = std::unexpected(status.error());
+              }
+              self->on_tried(std::move(results));
+            });
+      });
 }
 
 void CommandRun::on_tried(router::Answer answer) {

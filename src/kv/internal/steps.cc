@@ -56,7 +56,10 @@ std::string record_of(const codec::TransactionName& name) {
 }
 
 // Else nobody could learn whether this part is staged, or when the record of it may go.
-bool has_its_witness(const codec::TransactionName& name, const codec::PrepareStep& step, Steps::Command operations) { return !step.all_keys.empty() && std::ranges::any_of(operations, [&name](const codec::Operation& each) {
+bool has_its_witness(const codec::TransactionName& name, const codec::PrepareStep& step,
+                     Steps::Command operations) {
+  return !step.all_keys.empty() &&
+         std::ranges::any_of(operations, [&name](const codec::Operation& each) {
            return !codec::has_no_key(each.code) && !codec::is_step(each.code) &&
                   each.key == name.anchor.key;
          });
@@ -199,7 +202,8 @@ base::Status Steps::stage(Command command, model::LogIndex version, Writer& out)
   const auto step = codec::PrepareStep::decode(command.front());
   const Command operations = command.subspan(1);
   const auto name = codec::decode_name(step.name);
-  if (!name.has_value() || (!name->witnesses.empty() && !has_its_witness(*name, step, operations))) {
+  if (!name.has_value() ||
+      (!name->witnesses.empty() && !has_its_witness(*name, step, operations))) {
     out.failure(Failure::bad_arguments);
     return {};
   }
@@ -373,7 +377,7 @@ void Steps::tell_too_late(Writer& out) const {
 }
 
 codec::PrepareTimestamp Steps::prepare_timestamp() const {
- return {.timestamp = as_told(state_.past.now()), .retains_versions = state_.past.is_kept()};
+  return {.timestamp = as_told(state_.past.now()), .retains_versions = state_.past.is_kept()};
 }
 
 std::optional<codec::Moment> Steps::take_moment(const codec::CommitStep& step) {
@@ -472,13 +476,15 @@ void Steps::settle(const codec::CheckStatusStep& step, Writer& out) {
   }
   const ClaimQueue* const queue = state_.claims.find(step.key);
   if (queue != nullptr && queue->front().id == name->id && !queue->front().keys.empty()) {
-    codec::write_status_reply({.status = codec::TxnStatus::prepared, .timestamp = as_told(queue->front().moment)}, out);
+    codec::write_status_reply(
+        {.status = codec::TxnStatus::prepared, .timestamp = as_told(queue->front().moment)}, out);
     return;
   }
   const std::string record = record_of(*name);
   const Decision* const decision = state_.claims.find_decision(record);
   if (decision != nullptr && decision->is_committed) {
-    codec::write_status_reply({.status = codec::TxnStatus::committed, .timestamp = decision->moment}, out);
+    codec::write_status_reply(
+        {.status = codec::TxnStatus::committed, .timestamp = decision->moment}, out);
     return;
   }
   codec::write_status_reply({.status = codec::TxnStatus::aborted}, out);
@@ -488,8 +494,7 @@ void Steps::settle(const codec::CheckStatusStep& step, Writer& out) {
 }
 
 base::Status Steps::release(const codec::ResolveStep& step, model::LogIndex version) {
-  if (step.resolution.only_if_expired &&
-      !has_lapsed(step.key, step.id)) {
+  if (step.resolution.only_if_expired && !has_lapsed(step.key, step.id)) {
     return {};
   }
   std::optional<KeyClaim> own = drop_claim(step.key, step.id);
@@ -511,7 +516,8 @@ base::Status Steps::release(const codec::ResolveStep& step, model::LogIndex vers
   }
   std::string results;  // they were told when it was staged
   Writer dropped(results);
-  write_at(step.resolution.timestamp);  // also of a key that was only read: its next write comes later
+  write_at(
+      step.resolution.timestamp);  // also of a key that was only read: its next write comes later
   base::Status status = perform_timed(*operations, version, dropped);
   state_.write_at(state_.past.now());
   return status;

@@ -21,7 +21,7 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
   }
   if (codec::UnlockShardStep::matches(command.front())) {
     const auto unlock = codec::UnlockShardStep::decode(command.front());
- OSTRAKA_TRY(is_own ? end_seal(unlock, name->id, version) : base::Status());
+    OSTRAKA_TRY(is_own ? end_seal(unlock, name->id, version) : base::Status());
     for (std::size_t i = 0; i < command.size(); ++i) {
       is_own ? out.ok() : out.nil();
     }
@@ -41,12 +41,17 @@ base::Status Steps::seal(Command command, model::LogIndex version, Writer& out) 
   const bool is_drained = std::ranges::none_of(
       state_.claims.queues().all(), [](const auto& row) { return row->value.front().is_staged(); });
   for (std::size_t i = 0; i < command.size(); ++i) {
-    codec::write_shard_lock_reply({.lower = state_.meta.extent.bounds()->lower, .upper = state_.meta.extent.bounds()->upper, .is_drained = is_drained, .locked_at = prepare_timestamp()}, out);
+    codec::write_shard_lock_reply({.lower = state_.meta.extent.bounds()->lower,
+                                   .upper = state_.meta.extent.bounds()->upper,
+                                   .is_drained = is_drained,
+                                   .locked_at = prepare_timestamp()},
+                                  out);
   }
   return {};
 }
 
-base::Status Steps::end_seal(const codec::UnlockShardStep& step, base::ByteView id, model::LogIndex version) {
+base::Status Steps::end_seal(const codec::UnlockShardStep& step, base::ByteView id,
+                             model::LogIndex version) {
   OSTRAKA_ASSERT(state_.claims.seal().has_value(), "only a sealed shard is unsealed");
   const bool empties = !state_.claims.seal()->writes.empty();
   state_.claims.set_seal(*state_.buffer.batch, std::nullopt);
@@ -67,10 +72,10 @@ base::Status Steps::end_seal(const codec::UnlockShardStep& step, base::ByteView 
       staged.push_back(row->key);
     }
   }
-  const codec::Resolution resolution{.commits = step.resolution.commits, .timestamp = step.resolution.timestamp};
+  const codec::Resolution resolution{.commits = step.resolution.commits,
+                                     .timestamp = step.resolution.timestamp};
   for (const std::string& key : staged) {
-    OSTRAKA_TRY(release({.key = key, .id = id, .resolution = resolution},
-                        version));
+    OSTRAKA_TRY(release({.key = key, .id = id, .resolution = resolution}, version));
   }
   return {};
 }

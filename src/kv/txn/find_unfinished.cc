@@ -11,7 +11,8 @@ Unfinished find_unfinished(const ShardState& state, base::WallTime now, std::siz
   Unfinished found;
   const Claims& claims = state.claims;
   found.is_anything_left = claims.has_claims() || !claims.decisions().empty();
-  if (state.meta.extent.frozen() || (claims.has_claims() && !state.meta.extent.bounds().has_value())) {
+  if (state.meta.extent.frozen() ||
+      (claims.has_claims() && !state.meta.extent.bounds().has_value())) {
     return found;  // the neighbour takes all of it, or it is looked at again after the thaw
   }
   const std::int64_t overdue = now.as_milliseconds() - codec::kClaimLeaseMs;

@@ -4,8 +4,8 @@
 #include "base/planted_bug.h"
 #include "codec/collection.h"
 #include "codec/result_value.h"
-#include "router/sharded/commit_wait.h"
 #include "codec/transaction.h"
+#include "router/sharded/commit_wait.h"
 
 #include <algorithm>
 #include <utility>
@@ -248,8 +248,8 @@ void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteVie
   const bool turned_away = is_turned_away(part, results);
   routed.was_turned_away |= turned_away;
   if (!turned_away) {
- pipelines_.grow_window();
- }
+    pipelines_.grow_window();
+  }
   pipelines_.release(*part.branch);
   const bool has_retries = waiting_ + holding_up_ > 0;
   const bool comes_back =

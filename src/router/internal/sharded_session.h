@@ -12,8 +12,8 @@
 #include "router/router.h"
 #include "router/sharded/routed_call.h"
 #include "router/sharded/session_services.h"
-#include "router/sharded/sharded_context.h"
 #include "router/sharded/shard_pipelines.h"
+#include "router/sharded/sharded_context.h"
 
 #include <cstddef>
 #include <cstdint>
@@ -92,8 +92,8 @@ class ShardedSession {
   std::size_t calls_ = 0;
   std::size_t bytes_ = 0;
   std::size_t waiting_ = 0;
-  std::size_t holding_up_ = 0;        // sent to several shards, and may have to go again
-  std::uint64_t map_number_ = 0;      // by which everything in flight was sent
+  std::size_t holding_up_ = 0;    // sent to several shards, and may have to go again
+  std::uint64_t map_number_ = 0;  // by which everything in flight was sent
   Walk* walk_ = nullptr;
   bool ending_ = false;
 };

@@ -18,12 +18,14 @@ namespace ostraka::router {
 
 class ShardPipelines {
  public:
-  explicit ShardPipelines(SessionServices& services) : services_(services), context_(services.context) {}
+  explicit ShardPipelines(SessionServices& services)
+      : services_(services), context_(services.context) {}
 
   // Opens the pipeline if it has nothing in flight.
   Branch& branch_to(model::ShardId shard);
   // Returns the command to send, with the steps that keep it behind earlier calls on its keys.
-  [[nodiscard]] base::Buffer keep_order(Branch& branch, const RoutedCall& routed, base::Buffer command);
+  [[nodiscard]] base::Buffer keep_order(Branch& branch, const RoutedCall& routed,
+                                        base::Buffer command);
   // One call of the pipeline has its answer.
   void release(Branch& branch);
   // Completes all calls in flight with `cancelled`. Required before destruction.

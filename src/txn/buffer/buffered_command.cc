@@ -114,15 +114,16 @@ base::Duration commit_wait_left(const Workspace& buffer, base::ByteView command)
 
 }  // namespace
 
-void execute_in_buffer(const std::shared_ptr<Workspace>& buffer, base::Buffer command, router::OnAnswer done) {
+void execute_in_buffer(const std::shared_ptr<Workspace>& buffer, base::Buffer command,
+                       router::OnAnswer done) {
   auto operations = codec::operations_of(command.view());
   if (!operations.has_value()) {
     buffer->fail(operations.error());  // the empty command tells it
   }
   const base::Duration wait = commit_wait_left(*buffer, command.view());
   const auto run = std::make_shared<CommandInWorkspace>(
-      buffer, std::move(command),
-      std::move(operations).value_or(std::vector<codec::Operation>()), std::move(done));
+      buffer, std::move(command), std::move(operations).value_or(std::vector<codec::Operation>()),
+      std::move(done));
   if (wait > base::Duration()) {
     buffer->coordinator().errands.after(wait, [run] { run->judge_guards(); });
   } else {

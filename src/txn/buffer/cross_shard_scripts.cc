@@ -2,9 +2,9 @@
 
 #include "codec/result_value.h"
 #include "port/script.h"
+#include "txn/buffer/buffered_command.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/locks/key_locks.h"
-#include "txn/buffer/buffered_command.h"
 
 #include <algorithm>
 #include <optional>
@@ -92,25 +92,26 @@ class SpreadScripts::Run final : public port::ScriptState,
  private:
   void send(base::Buffer command) {
     sent_at_ = owner_.context_.executor.now();
-    execute_in_buffer(workspace_, std::move(command), [weak = weak_from_this()](router::Answer answer) {
-      const std::shared_ptr<Run> self = weak.lock();
-      if (self == nullptr) {
-        return;
-      }
-      if (!answer.has_value()) {
-        self->end(std::move(answer));  // no pcall may catch it
-        return;
-      }
-      const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
-      self->held_up_ = self->held_up_ + (waited >= kHeldUpAfter ? waited : base::Duration());
-      self->results_ = *std::move(answer);
-      self->is_waiting_ = false;
-      if (++self->commands_ % kCommandsOfSlice == 0) {
-        self->end_slice();
-      } else {
-        self->go_on();
-      }
-    });
+    execute_in_buffer(
+        workspace_, std::move(command), [weak = weak_from_this()](router::Answer answer) {
+          const std::shared_ptr<Run> self = weak.lock();
+          if (self == nullptr) {
+            return;
+          }
+          if (!answer.has_value()) {
+            self->end(std::move(answer));  // no pcall may catch it
+            return;
+          }
+          const base::Duration waited = self->owner_.context_.executor.now() - self->sent_at_;
+          self->held_up_ = self->held_up_ + (waited >= kHeldUpAfter ? waited : base::Duration());
+          self->results_ = *std::move(answer);
+          self->is_waiting_ = false;
+          if (++self->commands_ % kCommandsOfSlice == 0) {
+            self->end_slice();
+          } else {
+            self->go_on();
+          }
+        });
   }
 
   void end_slice() {

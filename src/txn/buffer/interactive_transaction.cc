@@ -1,8 +1,8 @@
 #include "txn/buffer/interactive_transaction.h"
 
+#include "txn/buffer/buffered_command.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/locks/key_locks.h"
-#include "txn/buffer/buffered_command.h"
 
 #include <cstdint>
 #include <deque>
@@ -76,11 +76,12 @@ class OpenTransaction final : public router::Transaction {
       }
     }
     if (!first.commits) {
-      execute_in_buffer(workspace_, first.call->command, [alive = alive_](const router::Answer& answer) {
-        if (*alive != nullptr) {
-          (*alive)->end_first(router::view_of(answer));
-        }
-      });
+      execute_in_buffer(workspace_, first.call->command,
+                        [alive = alive_](const router::Answer& answer) {
+                          if (*alive != nullptr) {
+                            (*alive)->end_first(router::view_of(answer));
+                          }
+                        });
       return;
     }
     workspace_->commit([alive = alive_](const base::Status& status) {

@@ -24,24 +24,26 @@ bool allows_keyspace_operation(const Workspace::Terms& terms, const codec::Opera
 
 }  // namespace
 
-void perform_on_keyspace(const std::shared_ptr<Workspace>& buffer, const codec::Operation& operation, router::OnAnswer done) {
+void perform_on_keyspace(const std::shared_ptr<Workspace>& buffer,
+                         const codec::Operation& operation, router::OnAnswer done) {
   if (!allows_keyspace_operation(buffer->terms(), operation)) {
-    buffer->fail({base::ErrorCode::unsupported, "this transaction has only keys that its commands name"});
+    buffer->fail(
+        {base::ErrorCode::unsupported, "this transaction has only keys that its commands name"});
   }
-  buffer->lock_keyspaces(operation.keyspace, operation.keyspace2,
-       [held = buffer, operation,
-        then = std::move(done)](const base::Status& status) mutable {
-         if (!status.has_value()) {
-           then(std::unexpected(status.error()));
-         } else if (operation.code == OpCode::swap_keyspaces) {
-           swap_in_workspace(held, operation.keyspace, operation.keyspace2, std::move(then));
-         } else if (operation.code != OpCode::flush_keyspace) {
-           walk_in_workspace(held, operation, std::move(then));
-         } else {
-           held->empty(operation.keyspace);
-           then(std::string(1, static_cast<char>(codec::ValueKind::ok)));
-         }
-       });
+  buffer->lock_keyspaces(
+      operation.keyspace, operation.keyspace2,
+      [held = buffer, operation, then = std::move(done)](const base::Status& status) mutable {
+        if (!status.has_value()) {
+          then(std::unexpected(status.error()));
+        } else if (operation.code == OpCode::swap_keyspaces) {
+          swap_in_workspace(held, operation.keyspace, operation.keyspace2, std::move(then));
+        } else if (operation.code != OpCode::flush_keyspace) {
+          walk_in_workspace(held, operation, std::move(then));
+        } else {
+          held->empty(operation.keyspace);
+          then(std::string(1, static_cast<char>(codec::ValueKind::ok)));
+        }
+      });
 }
 
 }  // namespace ostraka::txn

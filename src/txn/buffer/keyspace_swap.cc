@@ -28,11 +28,12 @@ class Swap : public std::enable_shared_from_this<Swap> {
 
   // All names first: so a keyspace with too many is refused before any value has travelled.
   void list_keys() {
-    perform_on_keyspace(workspace_, {.code = codec::OpCode::scan,
-                                    .keyspace = sides_.at(side_),
-                                    .number = kSwappedAtOnce,
-                                    .key = position_},
-                                   then(&Swap::take_keys));
+    perform_on_keyspace(workspace_,
+                        {.code = codec::OpCode::scan,
+                         .keyspace = sides_.at(side_),
+                         .number = kSwappedAtOnce,
+                         .key = position_},
+                        then(&Swap::take_keys));
   }
 
  private:

@@ -385,7 +385,8 @@ void Workspace::seal(std::set<model::KeyspaceId> keyspaces, std::set<model::Keys
     });
     return;
   }
-  keyspace_locks_.take(std::move(keyspaces), std::move(emptied),
+  keyspace_locks_.take(
+      std::move(keyspaces), std::move(emptied),
       [self = shared_from_this(), then = std::move(done)](const base::Status& locked) mutable {
         if (!locked.has_value()) {
           self->fail(locked.error());
@@ -394,7 +395,8 @@ void Workspace::seal(std::set<model::KeyspaceId> keyspaces, std::set<model::Keys
       });
 }
 
-void Workspace::lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second, std::move_only_function<void(base::Status)> done) {
+void Workspace::lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
+                               std::move_only_function<void(base::Status)> done) {
   std::set<model::KeyspaceId> keyspaces;
   for (const model::KeyspaceId each : {first, second}) {
     if (terms_.may_seal && model::is_partitioned(each) && !keyspace_locks_.has(each)) {

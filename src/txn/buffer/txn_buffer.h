@@ -62,7 +62,8 @@ class Workspace : public std::enable_shared_from_this<Workspace> {
   // Reads, as the shards answer them; nothing is remembered.
   void look_past_writes(const std::vector<codec::Operation>& operations, OnAnswers done);
   // Takes the shard locks of those of the two keyspaces that need them, if the terms allow it.
-  void lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second, std::move_only_function<void(base::Status)> done);
+  void lock_keyspaces(model::KeyspaceId first, model::KeyspaceId second,
+                      std::move_only_function<void(base::Status)> done);
   // Of a keyspace that it has walked over: no key of it counts any more.
   void empty(model::KeyspaceId keyspace);
   // A check_keys for what a walk has seen: the home shard has no seals. `records`: at most so many
