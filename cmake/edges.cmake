@@ -89,7 +89,7 @@ ostraka_edges(gateway/http 4b base model port codec router gateway/memory)
 
 # Layer 5: cluster management, administration, composition
 ostraka_edges(cluster 5a base codec kv leaderless model peer placement port protocol/core
-              protocol/engines replica router store)
+              protocol/engines replica router store txn)
 ostraka_edges(admin 5a base cluster codec gateway/http gateway/memory gateway/resp leaderless model
               peer placement port replica router store)
 ostraka_edges(node 5a base model protocol/core protocol/quorum port protocol/engines codec check

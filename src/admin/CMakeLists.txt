@@ -2,9 +2,13 @@ ostraka_module(
   NAME admin
   LAYER 5a
   SOURCES
+    api/admin_api.cc
     api/database_requests.cc
     api/history_requests.cc
     api/keyspace_requests.cc
+    api/node_requests.cc
+    api/request_context.cc
+    api/request_dispatcher.cc
     api/shard_requests.cc
     http_routes.cc
     status/leaderless_metrics.cc
@@ -15,16 +19,22 @@ ostraka_module(
     views/node_view.cc
     views/replication_guarantees.cc
   HEADERS
+    api/admin_api.h
+    api/database_requests.h
     api/history_requests.h
     api/keyspace_requests.h
+    api/node_requests.h
+    api/request_context.h
+    api/request_dispatcher.h
+    api/shard_requests.h
     http_routes.h
     status/leaderless_metrics.h
     status/node_status.h
     status/replica_counters.h
-    views/node_view.h
   INTERNAL_HEADERS
     status/restore_status.h
     views/keyspace_view.h
+    views/node_view.h
     views/replication_guarantees.h
   TESTS
     status/node_status_test.cc

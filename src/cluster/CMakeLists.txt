@@ -12,12 +12,14 @@ ostraka_module(
     agent/replica_inspection.cc
     agent/replica_manager.cc
     agent/replica_retention.cc
+    agent/shard_agent.cc
     agent/shard_steps.cc
     agent/shard_versions.cc
     consistency/check_run.cc
     consistency/check_verdict.cc
     consistency/consistency_checks.cc
     consistency/local_checksums.cc
+    controller/control_plane.cc
     controller/controller.cc
     controller/lost_shards.cc
     controller/merge_coordinator.cc
@@ -67,6 +69,7 @@ ostraka_module(
     agent/replica_manager.h
     agent/replica_retention.h
     agent/replica_shard.h
+    agent/shard_agent.h
     agent/shard_steps.h
     agent/shard_versions.h
     agent/step_watch.h
@@ -75,6 +78,7 @@ ostraka_module(
     consistency/check_verdict.h
     consistency/consistency_checks.h
     consistency/local_checksums.h
+    controller/control_plane.h
     controller/controller.h
     controller/lost_shards.h
     controller/merge_coordinator.h
@@ -89,7 +93,6 @@ ostraka_module(
     directory/keyspace_definition.h
     directory/primary_backup_shards.h
     directory/replication_definition.h
-    directory/reported_bounds.h
     json_fields.h
     json_text.h
     log.h
@@ -98,7 +101,6 @@ ostraka_module(
     membership/member_changes.h
     membership/members.h
     membership/origin.h
-    membership/removal_guard.h
     membership/version_upgrade.h
     membership/voter_manager.h
     membership/voter_plan.h
@@ -118,6 +120,8 @@ ostraka_module(
     rpc/log_progress.h
   INTERNAL_HEADERS
     agent/lost_write_report.h
+    directory/reported_bounds.h
+    membership/removal_guard.h
   TESTS
     consistency/check_verdict_test.cc
     controller/lost_shards_test.cc
@@ -129,6 +133,6 @@ ostraka_module(
     reports/load_samples_test.cc
     reports/shard_report_test.cc
   DEPS base codec kv leaderless model peer placement port protocol/core protocol/engines replica
-       router store
+       router store txn
   EXTERNAL fmt::fmt
   PUBLIC_EXTERNAL nlohmann_json::nlohmann_json)

@@ -7,7 +7,6 @@ ostraka_module(
     internal/copy_frames.cc
     internal/copy_watch.cc
     internal/cut_counts.cc
-    internal/distribution.cc
     internal/forming.cc
     internal/greeting.cc
     internal/home_dump.cc
@@ -24,19 +23,22 @@ ostraka_module(
     internal/written_shards.cc
     node.cc
     redis/log_progress_queries.cc
+    redis/redis_front_end.cc
+    redis/redis_server_info.cc
     survivor.cc
   HEADERS
     environment.h
     node.h
     survivor.h
   INTERNAL_HEADERS
+    client_listeners.h
+    front_end.h
     internal/address_change.h
     internal/channel_frames.h
     internal/contribution.h
     internal/copy_frames.h
     internal/copy_watch.h
     internal/cut_counts.h
-    internal/distribution.h
     internal/forming.h
     internal/greeting.h
     internal/home_dump.h
@@ -53,6 +55,8 @@ ostraka_module(
     internal/turn_end.h
     internal/written_shards.h
     redis/log_progress_queries.h
+    redis/redis_front_end.h
+    redis/redis_server_info.h
   TESTS
     addresses_test.cc
     appointed_recovery_test.cc

@@ -28,8 +28,8 @@ router::ClusterRouter* Node::router() { return impl_->context().parts.router(); 
 store::Store* Node::store() { return impl_->context().parts.store.get(); }
 
 leaderless::Service* Node::leaderless() {
-  Distribution* const distribution = impl_->context().parts.distribution.get();
-  return distribution == nullptr ? nullptr : &distribution->leaderless();
+  cluster::ShardAgent* const agent = impl_->context().parts.agent.get();
+  return agent == nullptr ? nullptr : &agent->leaderless();
 }
 
 Addresses Node::addresses() const { return impl_->context().addresses(); }

@@ -1,7 +1,7 @@
-// What operators ask about where databases 0 to 15 lie. An order only changes the directory: the
-// mover does the rest.
-#include "admin/api/keyspace_requests.h"
+#include "admin/api/database_requests.h"
+
 #include "admin/views/keyspace_view.h"
+#include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_run.h"
 #include "codec/gate.h"
@@ -80,18 +80,18 @@ std::optional<std::uint32_t> first_database_named(const model::Directory& direct
   return std::nullopt;
 }
 
-void KeyspaceRequests::place(const std::string& body, std::uint32_t database,
+void DatabaseRequests::place(const std::string& body, std::uint32_t database,
                              cluster::ReadDirectory now, OnReply on_reply) {
   cluster::DirectoryChange change;
   base::Result<std::string> answer = order_place(body, database, now.directory, change);
   if (!answer.has_value() || change.empty()) {
     on_reply(std::move(answer));
   } else {
-    write(change, now, *std::move(answer), std::move(on_reply));
+    context_.write(change, now, *std::move(answer), std::move(on_reply));
   }
 }
 
-base::Result<std::string> KeyspaceRequests::order_place(const std::string& body,
+base::Result<std::string> DatabaseRequests::order_place(const std::string& body,
                                                         std::uint32_t database,
                                                         model::Directory& directory,
                                                         cluster::DirectoryChange& change) const {
@@ -125,7 +125,7 @@ base::Result<std::string> KeyspaceRequests::order_place(const std::string& body,
   return cluster::to_text(definition_of(record));
 }
 
-base::Result<std::string> KeyspaceRequests::order_cut(const std::string& body,
+base::Result<std::string> DatabaseRequests::order_cut(const std::string& body,
                                                       std::uint32_t database,
                                                       model::Directory& directory,
                                                       cluster::DirectoryChange& change) const {
@@ -138,7 +138,7 @@ base::Result<std::string> KeyspaceRequests::order_cut(const std::string& body,
   OSTRAKA_ASSIGN(cluster::KeyspaceDefinition definition,
                  definition_for(Json::parse(body, nullptr, /*allow_exceptions=*/false), database,
                                 parts_.store.members().size()));
-  OSTRAKA_TRY(fit_to_version(definition.record, /*is_new=*/true));
+  OSTRAKA_TRY(context_.fit_to_version(definition.record, /*is_new=*/true));
   if (definition.record.history_ms == 0) {
     definition.record.history_ms = static_cast<std::uint64_t>(home.state_machine().history_ms());
   }

@@ -1,11 +1,11 @@
-// What operators ask about the history of keyspaces. It stands in front of KeyspaceRequests: adds
+// What operators ask about the history of keyspaces. It stands in front of RequestDispatcher: adds
 // to its answers how far the shards are, and sets the one policy of the home shard, which is in
 // that shard's state and not in the directory.
 //
 // Threads: one reactor. Every request ends, within three seconds more than it would without.
 #pragma once
 
-#include "admin/api/keyspace_requests.h"
+#include "admin/api/request_dispatcher.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "cluster/directory/directory_access.h"
@@ -27,17 +27,16 @@ namespace ostraka::admin {
 
 class HistoryRequests {
  public:
-  using OnReply = KeyspaceRequests::OnReply;
   struct Parts {
     port::Executor& executor;
     store::Store& store;
     router::Router& router;
     cluster::DirectoryAccess& directory;
-    KeyspaceRequests& others;
+    RequestDispatcher& others;
   };
   explicit HistoryRequests(const Parts& parts);
 
-  // As KeyspaceRequests::handle(). An answer about a keyspace that has a history, or whose history
+  // As RequestDispatcher::handle(). An answer about a keyspace that has a history, or whose history
   // was named, also has "history_in_force" and "history_since_ms" (null unless it is in force).
   void handle(const std::string& what, const std::string& body, OnReply on_reply);
 

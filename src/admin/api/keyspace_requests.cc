@@ -1,17 +1,15 @@
 #include "admin/api/keyspace_requests.h"
 
 #include "admin/views/keyspace_view.h"
-#include "admin/views/node_view.h"
+#include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/directory/replication_definition.h"
 #include "cluster/json_text.h"
-#include "cluster/membership/members.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <string_view>
 #include <utility>
 
@@ -20,9 +18,6 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// With the time for its write, a request ends before the client stops waiting. Else it could take
-// effect behind a later command that was meant to undo it.
-constexpr base::Duration kAttemptsLimit = base::Duration::seconds(5);
 constexpr base::Duration kLeadersLook = base::Duration::milliseconds(20);
 constexpr base::Duration kLeadersLimit = base::Duration::seconds(5);
 
@@ -35,122 +30,13 @@ const model::KeyspaceRecord* find_keyspace(const model::Directory& directory,
   return at == directory.keyspaces.end() ? nullptr : &*at;
 }
 
-std::string name_in(const std::string& body) {
-  const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
-  const auto at = json.is_object() ? json.find("name") : json.end();
-  return json.is_object() && at != json.end() && at->is_string() ? at->get<std::string>()
-                                                                 : std::string();
-}
-
-// What is given replaces what was. False when it is no object of strings.
-bool read_texts(const Json& json, const char* key, std::map<std::string, std::string>& out) {
-  const auto given = json.find(key);
-  if (given == json.end()) {
-    return true;
-  }
-  if (!given->is_object()) {
-    return false;
-  }
-  out.clear();
-  for (const auto& [name, value] : given->items()) {
-    if (name.empty() || !value.is_string()) {
-      return false;
-    }
-    out[name] = value.get<std::string>();
-  }
-  return true;
-}
-
-std::unexpected<base::Error> no_such(const char* what, const std::string& name) {
-  return base::fail(base::ErrorCode::not_found, fmt::format("no {} is named '{}'", what, name));
-}
-
 }  // namespace
 
-KeyspaceRequests::KeyspaceRequests(const Parts& parts)
-    : parts_(parts), timer_(parts_.executor.make_timer([this] { await_leaders(); })) {}
-
-void KeyspaceRequests::handle(const std::string& what, const std::string& body, OnReply on_reply) {
-  static const std::map<std::string_view, Handler> kHandlers{
-      {"keyspaces", &KeyspaceRequests::list_keyspaces},
-      {"shards", &KeyspaceRequests::list_shards},
-      {"nodes", &KeyspaceRequests::list_nodes},
-      {"keyspace/create", &KeyspaceRequests::create},
-      {"keyspace/drop", &KeyspaceRequests::drop},
-      {"keyspace/show", &KeyspaceRequests::show},
-      {"keyspace/alter", &KeyspaceRequests::alter},
-      {"node/change", &KeyspaceRequests::change_node},
-      {"shard/split", &KeyspaceRequests::split},
-      {"shard/merge", &KeyspaceRequests::merge},
-      {"shard/move", &KeyspaceRequests::move},
-      {"shard/transfer", &KeyspaceRequests::transfer},
-      {"shard/unpin", &KeyspaceRequests::unpin},
-      {"shard/recover", &KeyspaceRequests::recover},
-  };
-  const auto handler = kHandlers.find(what);
-  if (handler == kHandlers.end()) {
-    on_reply(base::fail(base::ErrorCode::unsupported, "'" + what + "' of a later version"));
-    return;
-  }
-  attempt(handler->second, body, std::move(on_reply));
-}
-
-// The directory may change between reading and writing: nodes say there where they are, and the
-// controller corrects it.
-void KeyspaceRequests::attempt(Handler handler, const std::string& body, OnReply on_reply) {
-  attempt_until(parts_.executor.now() + kAttemptsLimit, handler, body, std::move(on_reply));
-}
-
-void KeyspaceRequests::attempt_until(base::Instant deadline, Handler handler,
-                                     const std::string& body, OnReply on_reply) {
-  auto done = [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
-               reply = std::move(on_reply)](base::Result<std::string> answer) mutable {
-    const bool stale = !answer.has_value() && answer.error().code == base::ErrorCode::stale_epoch;
-    if (stale && !alive.expired() && parts_.executor.now() < deadline) {
-      attempt_until(deadline, handler, body, std::move(reply));
-    } else {
-      reply(std::move(answer));
-    }
-  };
-  parts_.directory.read(
-      [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
-       reply = std::move(done)](base::Result<cluster::ReadDirectory> now) mutable {
-        if (!now.has_value()) {
-          reply(std::unexpected(std::move(now).error()));
-        } else if (alive.expired()) {
-          reply(base::fail(base::ErrorCode::shutting_down));
-        } else if (parts_.executor.now() >= deadline) {
-          reply(base::fail(base::ErrorCode::busy, "the directory is slow or changes too often"));
-        } else {
-          (this->*handler)(body, *std::move(now), std::move(reply));
-        }
-      });
-}
-
-std::string KeyspaceRequests::name_of(model::NodeId node) const {
-  const std::vector<model::Member>& members = parts_.store.members();
-  const auto at = std::ranges::find(members, node, &model::Member::id);
-  return at == members.end() ? fmt::format("node {}", node.value()) : at->name;
-}
-
-// Older members could not read the record.
-base::Status KeyspaceRequests::fit_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
-  const replica::Replica* home = parts_.store.find(model::kHomeShard);
-  OSTRAKA_TRY(cluster::check_served(keyspace.replication, home->cluster_version()));
-  OSTRAKA_TRY(cluster::settle_pipeline_order(keyspace, home->cluster_version(), is_new));
-  if (keyspace.commit_wait_ms != 0 &&
-      home->cluster_version() < model::kClusterVersionTransactions) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "a commit wait needs cluster version 3: every node must run a program that "
-                      "knows it, see --raise-version-after");
-  }
-  return keyspace.reads == model::ReadSpread::near ||
-                 home->cluster_version() >= model::kClusterVersionRecovery
-             ? base::Status()
-             : base::fail(base::ErrorCode::unsupported,
-                          "reads are spread from cluster version 3 on: every node must run a "
-                          "program that knows it, see --raise-version-after");
-}
+KeyspaceRequests::KeyspaceRequests(RequestContext& context)
+    : context_(context),
+      parts_(context.parts()),
+      databases_(context),
+      timer_(parts_.executor.make_timer([this] { await_leaders(); })) {}
 
 void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory now,
                               OnReply on_reply) {
@@ -159,7 +45,7 @@ void KeyspaceRequests::create(const std::string& body, cluster::ReadDirectory no
     on_reply(std::unexpected(definition.error()));
     return;
   }
-  if (const base::Status known = fit_to_version(definition->record, /*is_new=*/true);
+  if (const base::Status known = context_.fit_to_version(definition->record, /*is_new=*/true);
       !known.has_value()) {
     on_reply(std::unexpected(known.error()));
     return;
@@ -315,7 +201,7 @@ void KeyspaceRequests::show(const std::string& body, cluster::ReadDirectory now,
   }
   Json view = view_of(*keyspace, now.directory, parts_.reports.heard(),
                       parts_.controller.picture_of(now.directory),
-                      [this](model::NodeId node) { return name_of(node); });
+                      [this](model::NodeId node) { return context_.name_of(node); });
   parts_.rings.add_to_keyspace(*keyspace, view);
   on_reply(cluster::to_text(view));
 }
@@ -327,7 +213,7 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
   const std::optional<std::uint32_t> number = first_database_named(now.directory, name);
   if (number.has_value() &&
       Json::parse(body, nullptr, /*allow_exceptions=*/false).contains("partition")) {
-    place(body, *number, std::move(now), std::move(on_reply));
+    databases_.place(body, *number, std::move(now), std::move(on_reply));
     return;
   }
   const model::KeyspaceRecord* const found = find_keyspace(now.directory, name);
@@ -347,7 +233,8 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
     on_reply(std::unexpected(std::move(altered).error()));
     return;
   }
-  if (const base::Status known = fit_to_version(*altered, /*is_new=*/false); !known.has_value()) {
+  if (const base::Status known = context_.fit_to_version(*altered, /*is_new=*/false);
+      !known.has_value()) {
     on_reply(std::unexpected(known.error()));
     return;
   }
@@ -355,59 +242,15 @@ void KeyspaceRequests::alter(const std::string& body, cluster::ReadDirectory now
   cluster::DirectoryChange change;
   change.put(*keyspace);
   Json answer = definition_of(*keyspace);
-  answer["shortcomings"] = shortcomings_of(*keyspace, parts_.controller.picture_of(now.directory),
-                                           [this](model::NodeId node) { return name_of(node); });
+  answer["shortcomings"] =
+      shortcomings_of(*keyspace, parts_.controller.picture_of(now.directory),
+                      [this](model::NodeId node) { return context_.name_of(node); });
   parts_.directory.change(
       now, change,
       [text = cluster::to_text(answer), done = std::move(on_reply)](base::Status status) mutable {
         done(status.has_value() ? base::Result<std::string>(std::move(text))
                                 : std::unexpected(std::move(status).error()));
       });
-}
-
-// {"name":NODE, "labels":{…}, "draining":BOOL}: what is given replaces what was.
-void KeyspaceRequests::change_node(const std::string& body, cluster::ReadDirectory now,
-                                   OnReply on_reply) {
-  const std::string name = name_in(body);
-  const std::vector<model::Member>& members = parts_.store.members();
-  const auto member = std::ranges::find(members, name, &model::Member::name);
-  if (name.empty() || member == members.end()) {
-    on_reply(no_such("node", name));
-    return;
-  }
-  model::NodeRecord record;
-  record.id = member->id;
-  if (const auto known = std::ranges::find(now.directory.nodes, member->id, &model::NodeRecord::id);
-      known != now.directory.nodes.end()) {
-    record = *known;
-  }
-  const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
-  if (!read_texts(json, "labels", record.labels) ||
-      !read_texts(json, "redis_cluster", record.cluster_addresses)) {
-    on_reply(base::fail(base::ErrorCode::invalid_argument,
-                        "'labels' and 'redis_cluster' must be objects of strings"));
-    return;
-  }
-  if (const auto capacity = cluster::capacity_in(record.labels); !capacity.has_value()) {
-    on_reply(std::unexpected(capacity.error()));
-    return;
-  }
-  if (const auto draining = json.find("draining"); draining != json.end()) {
-    if (!draining->is_boolean()) {
-      on_reply(base::fail(base::ErrorCode::invalid_argument, "'draining' must be true or false"));
-      return;
-    }
-    record.draining = draining->get<bool>();
-  }
-  cluster::DirectoryChange change;
-  change.put(record);
-  const std::string answer = cluster::to_text(
-      Json{{"name", name}, {"labels", record.labels}, {"draining", record.draining}});
-  parts_.directory.change(now, change,
-                          [answer, done = std::move(on_reply)](base::Status status) mutable {
-                            done(status.has_value() ? base::Result<std::string>(answer)
-                                                    : std::unexpected(std::move(status).error()));
-                          });
 }
 
 void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, cluster::ReadDirectory now,
@@ -438,14 +281,6 @@ void KeyspaceRequests::list_keyspaces(const std::string& /*body*/, cluster::Read
     list.push_back(std::move(row));
   }
   on_reply(cluster::to_text(Json{{"keyspaces", std::move(list)}}));
-}
-
-void KeyspaceRequests::list_nodes(const std::string& /*body*/, cluster::ReadDirectory now,
-                                  OnReply on_reply) {
-  Json view = view_of_nodes(parts_.store.members(), now.directory,
-                            parts_.controller.picture_of(now.directory), parts_.nodes);
-  parts_.rings.add_to_nodes(now.directory, view["nodes"]);
-  on_reply(cluster::to_text(view));
 }
 
 void KeyspaceRequests::stop() {

@@ -1,8 +1,9 @@
-// The requests about single shards.
-#include "admin/api/keyspace_requests.h"
+#include "admin/api/shard_requests.h"
+
 #include "admin/views/keyspace_view.h"
 #include "cluster/directory/definition_fields.h"
 #include "cluster/directory/key_text.h"
+#include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/primary_backup_shards.h"
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
@@ -14,6 +15,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <functional>
 #include <utility>
 
 namespace ostraka::admin {
@@ -23,7 +25,7 @@ using Json = nlohmann::ordered_json;
 
 }  // namespace
 
-std::string KeyspaceRequests::doing(model::ShardId shard, const model::Directory& directory) const {
+std::string ShardRequests::doing(model::ShardId shard, const model::Directory& directory) const {
   if (std::string merge = parts_.merger.doing(shard); !merge.empty()) {
     return merge;
   }
@@ -32,15 +34,15 @@ std::string KeyspaceRequests::doing(model::ShardId shard, const model::Directory
       heard != nullptr && text.empty()) {
     for (const cluster::ReportedCopy& copy : heard->report.copies) {
       if (!copy.votes) {
-        text += (text.empty() ? "copied to " : ",") + name_of(copy.node);
+        text += (text.empty() ? "copied to " : ",") + context_.name_of(copy.node);
       }
     }
   }
   return text;
 }
 
-void KeyspaceRequests::list_shards(const std::string& /*body*/, cluster::ReadDirectory now,
-                                   OnReply on_reply) {
+void ShardRequests::list_shards(const std::string& /*body*/, cluster::ReadDirectory now,
+                                OnReply on_reply) {
   Json list = Json::array();
   for (const model::ShardRecord& shard : now.directory.shards) {
     if (shard.expected && !list.empty()) {  // its parent stands before it
@@ -57,14 +59,14 @@ void KeyspaceRequests::list_shards(const std::string& /*body*/, cluster::ReadDir
     const bool is_hot = leader != nullptr && leader->hot_keys.contains(shard.id);
     Json copies = Json::array();
     for (const model::Holder& holder : shard.holders) {
-      copies.push_back(name_of(holder.node));
+      copies.push_back(context_.name_of(holder.node));
     }
     list.push_back(
         {{"id", shard.id.value()},
          {"keyspace", keyspace == now.directory.keyspaces.end() ? "" : keyspace->name},
          {"range", cluster::range_text(shard.bounds)},
          {"epoch", shard.bounds.epoch.value()},
-         {"leader", is_heard ? Json(name_of(heard->leader)) : Json()},
+         {"leader", is_heard ? Json(context_.name_of(heard->leader)) : Json()},
          {"copies", std::move(copies)},
          {"operations", is_heard ? Json(heard->report.operations) : Json()},
          {"bytes", is_heard ? Json(heard->report.bytes) : Json()},
@@ -76,14 +78,13 @@ void KeyspaceRequests::list_shards(const std::string& /*body*/, cluster::ReadDir
       list.back()["failure"] = std::move(failure);
     }
     cluster::add_appointment(
-        shard, [this](model::NodeId node) { return name_of(node); }, list.back());
+        shard, [this](model::NodeId node) { return context_.name_of(node); }, list.back());
   }
   on_reply(cluster::to_text(Json{{"shards", std::move(list)}}));
 }
 
 // {"shard":ID, "at":KEY or slot}: where its load is halved when nothing is said.
-void KeyspaceRequests::split(const std::string& body, cluster::ReadDirectory now,
-                             OnReply on_reply) {
+void ShardRequests::split(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
   const auto refuse = [&on_reply](base::ErrorCode code, std::string text) {
     on_reply(base::fail(code, std::move(text)));
@@ -146,13 +147,13 @@ void KeyspaceRequests::split(const std::string& body, cluster::ReadDirectory now
   const model::ShardRecord child =
       cluster::expect_split(now.directory, *parent, std::move(position));
   change.put(child);
-  write(change, now,
-        cluster::to_text(Json{{"shard", parent->id.value()}, {"new", child.id.value()}}),
-        std::move(on_reply));
+  context_.write(change, now,
+                 cluster::to_text(Json{{"shard", parent->id.value()}, {"new", child.id.value()}}),
+                 std::move(on_reply));
 }
 
 // Older members could not read what the directory keeps of it.
-base::Status KeyspaceRequests::check_orders() const {
+base::Status ShardRequests::check_orders() const {
   return parts_.store.find(model::kHomeShard)->cluster_version() >= model::kClusterVersionOrders
              ? base::Status()
              : base::fail(base::ErrorCode::unsupported,
@@ -160,30 +161,14 @@ base::Status KeyspaceRequests::check_orders() const {
                           "node must run a program that knows it, see --raise-version-after");
 }
 
-// Answered when it would outlive this controller, which goes on with it at once.
-void KeyspaceRequests::write(const cluster::DirectoryChange& change,
-                             const cluster::ReadDirectory& now, std::string answer,
-                             OnReply on_reply) {
-  parts_.directory.change(now, change,
-                          [this, alive = std::weak_ptr<bool>(alive_), text = std::move(answer),
-                           done = std::move(on_reply)](base::Status status) mutable {
-                            if (!alive.expired()) {
-                              parts_.controller.hurry();
-                            }
-                            done(status.has_value() ? base::Result<std::string>(std::move(text))
-                                                    : std::unexpected(std::move(status).error()));
-                          });
-}
-
-void KeyspaceRequests::keep(const model::OrderRecord& order, const cluster::ReadDirectory& now,
-                            std::string answer, OnReply on_reply) {
+void ShardRequests::keep(const model::OrderRecord& order, const cluster::ReadDirectory& now,
+                         std::string answer, OnReply on_reply) {
   cluster::DirectoryChange change;
   change.put(order);
-  write(change, now, std::move(answer), std::move(on_reply));
+  context_.write(change, now, std::move(answer), std::move(on_reply));
 }
 
-void KeyspaceRequests::merge(const std::string& body, cluster::ReadDirectory now,
-                             OnReply on_reply) {
+void ShardRequests::merge(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const base::Status can = check_orders();
   const base::Result<model::ShardId> right =
       can.has_value() ? parts_.merger.neighbour(body, now.directory) : std::unexpected(can.error());
@@ -215,7 +200,7 @@ void KeyspaceRequests::merge(const std::string& body, cluster::ReadDirectory now
        std::move(on_reply));
 }
 
-void KeyspaceRequests::move(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
+void ShardRequests::move(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const base::Status can = check_orders();
   base::Result<cluster::ShardOrders::Answer> answer =
       can.has_value()
@@ -230,8 +215,8 @@ void KeyspaceRequests::move(const std::string& body, cluster::ReadDirectory now,
   }
 }
 
-void KeyspaceRequests::transfer(const std::string& body, cluster::ReadDirectory now,
-                                OnReply on_reply) {
+void ShardRequests::transfer(const std::string& body, cluster::ReadDirectory now,
+                             OnReply on_reply) {
   const base::Status can = check_orders();
   const base::Result<cluster::ShardStep> step =
       can.has_value() ? parts_.orders.transfer(body, parts_.controller.picture_of(now.directory))
@@ -252,13 +237,13 @@ void KeyspaceRequests::transfer(const std::string& body, cluster::ReadDirectory 
                                               : std::move(status).error()));
       return;
     }
-    attempt(&KeyspaceRequests::keep_leader, body, std::move(done));
+    context_.attempt(std::bind_front(&ShardRequests::keep_leader, this), body, std::move(done));
   });
 }
 
 // Of a transfer that is done: the leadership stays there.
-void KeyspaceRequests::keep_leader(const std::string& body, cluster::ReadDirectory now,
-                                   OnReply on_reply) {
+void ShardRequests::keep_leader(const std::string& body, cluster::ReadDirectory now,
+                                OnReply on_reply) {
   const Json json = cluster::parse_flat(body);
   const model::ShardId shard(json["shard"].get<std::uint64_t>());
   const auto name = json["to"].get<std::string>();
@@ -275,21 +260,20 @@ void KeyspaceRequests::keep_leader(const std::string& body, cluster::ReadDirecto
        std::move(on_reply));
 }
 
-void KeyspaceRequests::unpin(const std::string& body, cluster::ReadDirectory now,
-                             OnReply on_reply) {
+void ShardRequests::unpin(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const base::Result<cluster::DirectoryChange> change =
       cluster::ShardOrders::unpin(body, now.directory);
   if (!change.has_value()) {
     on_reply(std::unexpected(change.error()));
     return;
   }
-  write(*change, now,
-        cluster::to_text(Json{{"shard", cluster::parse_flat(body)["shard"]}, {"pin", false}}),
-        std::move(on_reply));
+  context_.write(
+      *change, now,
+      cluster::to_text(Json{{"shard", cluster::parse_flat(body)["shard"]}, {"pin", false}}),
+      std::move(on_reply));
 }
 
-void KeyspaceRequests::recover(const std::string& body, cluster::ReadDirectory now,
-                               OnReply on_reply) {
+void ShardRequests::recover(const std::string& body, cluster::ReadDirectory now, OnReply on_reply) {
   const placement::Picture picture = parts_.controller.picture_of(now.directory);
   parts_.recovery.handle(
       body, std::move(now), picture,

@@ -12,22 +12,20 @@ namespace ostraka::node {
 
 void Machinery::destroy() {
   http.reset();
-  cluster_addresses.clear();
-  redis.reset();
-  copy_frames.reset();
-  channel_frames.reset();
-  script_counts.reset();
-  keys.reset();
+  for (const std::unique_ptr<FrontEnd>& front_end : front_ends) {
+    front_end->close();
+  }
   checks.reset();
   admin.reset();
   if (store != nullptr) {
     store->set_sessions(nullptr);
   }
-  distribution.reset();
+  admin_api.reset();
+  control_plane.reset();
+  agent.reset();
   store.reset();
   checksums.reset();
-  key_news.reset();
-  scripts.reset();
+  front_ends.clear();
   transport.reset();
   engine.reset();
   log.reset();
@@ -55,15 +53,14 @@ void NodeContext::retire() {
   log(LogLevel::warning, "this node was removed from the cluster; it serves nothing any more");
   // In a turn of its own: the caller may be applying the log, or still opening the front ends.
   environment.executor.post([this, still = alive()] {
-    if (still.expired() || parts.redis == nullptr) {
+    if (still.expired() || !has_opened_front_ends) {
       return;
     }
-    parts.redis->retire();
-    for (const ClusterAddress& address : parts.cluster_addresses) {
-      address.server->retire();
+    for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+      front_end->retire();
     }
     // Else it would count in the quorums of other removed nodes that have not heard of it yet.
-    parts.distribution->leaderless().stop();
+    parts.agent->leaderless().stop();
   });
 }
 
@@ -71,11 +68,8 @@ void NodeContext::change_secrets(std::string password, std::string peer_secret) 
   if (parts.transport != nullptr) {
     parts.transport->set_secret(peer_secret);
   }
-  if (parts.redis != nullptr) {
-    parts.redis->change_password(password);
-  }
-  for (const ClusterAddress& address : parts.cluster_addresses) {
-    address.server->change_password(password);
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->change_password(password);
   }
   options.peer_secret = std::move(peer_secret);
   options.redis.password = std::move(password);
@@ -92,13 +86,16 @@ bool NodeContext::is_ready() const {
 }
 
 Addresses NodeContext::addresses() const {
-  const bool redis = parts.redis != nullptr && !options.redis_listen.empty();
-  const bool http = parts.http != nullptr && !options.http_listen.empty();
-  return {.peer = options.peer_listen,
-          .redis = redis ? parts.redis->address() : std::string(),
-          .http = http ? parts.http->address() : std::string(),
-          .redis_tls = redis_tls,
-          .http_tls = http_tls};
+  Addresses out;
+  out.peer = options.peer_listen;
+  if (parts.http != nullptr && !options.http_listen.empty()) {
+    out.http = parts.http->address();
+  }
+  out.http_tls = http_tls;
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->add_addresses(out);
+  }
+  return out;
 }
 
 std::string NodeContext::claimed_address() const {

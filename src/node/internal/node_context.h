@@ -5,21 +5,18 @@
 // the phases, and all of them live as long as the node.
 #pragma once
 
+#include "admin/api/admin_api.h"
 #include "admin/status/replica_counters.h"
 #include "base/prng.h"
+#include "cluster/agent/shard_agent.h"
 #include "cluster/consistency/consistency_checks.h"
+#include "cluster/controller/control_plane.h"
 #include "cluster/membership/origin.h"
 #include "cluster/membership/version_upgrade.h"
 #include "cluster/rate_limited_log.h"
 #include "cluster/rpc/admin_service.h"
 #include "gateway/http/server.h"
-#include "gateway/resp/key_news.h"
-#include "gateway/resp/server.h"
-#include "kv/key_count.h"
-#include "node/internal/channel_frames.h"
-#include "node/internal/copy_frames.h"
-#include "node/internal/distribution.h"
-#include "node/internal/slot_view.h"
+#include "node/front_end.h"
 #include "node/node.h"
 #include "peer/transport.h"
 #include "protocol/engines/engines.h"
@@ -36,38 +33,25 @@ inline constexpr model::ShardId kShard = model::kHomeShard;
 // Between two looks at a running node, and two attempts to join.
 inline constexpr base::Duration kHousekeeping = base::Duration::milliseconds(500);
 
-// An address for clients of Redis Cluster.
-struct ClusterAddress {
-  std::unique_ptr<SlotView> view;
-  std::unique_ptr<gateway::resp::Server> server;
-};
-
 // What exists once the identity is known; built and destroyed together, members in wiring order.
 struct Machinery {
   std::unique_ptr<wal::Wal> log;
   std::unique_ptr<port::Engine> engine;
   std::unique_ptr<peer::Transport> transport;
-  std::unique_ptr<port::ScriptRunner> scripts;  // null: none are run
-  gateway::resp::Channels channels;
-  gateway::resp::Tracking tracking;
-  std::unique_ptr<gateway::resp::KeyNews> key_news;
+  std::vector<std::unique_ptr<FrontEnd>> front_ends;
   std::unique_ptr<cluster::LocalChecksums> checksums;
   std::unique_ptr<store::Store> store;
-  std::unique_ptr<Distribution> distribution;
+  std::unique_ptr<cluster::ShardAgent> agent;
+  std::unique_ptr<cluster::ControlPlane> control_plane;
+  std::unique_ptr<admin::AdminApi> admin_api;
   std::unique_ptr<cluster::Admin> admin;
   std::unique_ptr<cluster::ConsistencyChecks> checks;
-  std::unique_ptr<kv::KeyCounter> keys;
-  std::unique_ptr<kv::KeyCounter> script_counts;
   std::unique_ptr<cluster::VersionRaise> version;
-  std::unique_ptr<ChannelFrames> channel_frames;
-  std::unique_ptr<CopyFrames> copy_frames;
-  std::unique_ptr<gateway::resp::Server> redis;
-  std::vector<ClusterAddress> cluster_addresses;
   std::unique_ptr<gateway::http::Server> http;
 
   // Null before it exists.
   [[nodiscard]] router::ClusterRouter* router() const {
-    return distribution == nullptr ? nullptr : &distribution->router();
+    return agent == nullptr ? nullptr : &agent->router();
   }
   // The reverse of building; whoever listens to the parts is still there.
   void destroy();
@@ -113,12 +97,12 @@ struct NodeContext {
   base::Instant started_at;
   admin::CopyCounts closed_copies;
   Machinery parts;
-  std::string redis_tls;  // where clients are served with TLS; empty: nowhere
-  std::string http_tls;
+  std::string http_tls;  // where HTTP is served with TLS; empty: nowhere
   cluster::GuardedLog guarded_log{environment.executor, environment.log};
   bool failed = false;
   bool removed = false;
-  bool serving = false;  // from the opening of the front ends to stop()
+  bool has_opened_front_ends = false;  // stays true after stop()
+  bool serving = false;                // from the opening of the front ends to stop()
   std::shared_ptr<bool> alive_token = std::make_shared<bool>(true);
 };
 

@@ -6,9 +6,10 @@
 #include "cluster/membership/engine_choice.h"
 #include "cluster/membership/members.h"
 #include "cluster/membership/wildcard_address.h"
-#include "gateway/resp/script_runner.h"
+#include "node/client_listeners.h"
 #include "node/internal/contribution.h"
 #include "node/internal/start_room.h"
+#include "node/redis/redis_front_end.h"
 
 #include <fmt/format.h>
 
@@ -194,7 +195,7 @@ base::Status Node::Impl::open() {
   OSTRAKA_TRY(open_transport());
   build_parts();
   OSTRAKA_TRY(context_.parts.store->start());
-  OSTRAKA_TRY(context_.parts.distribution->leaderless().open());
+  OSTRAKA_TRY(context_.parts.agent->leaderless().open());
   // A log from before incarnations stood in the first configuration is a formed cluster's, too.
   OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));
   watch_version();
@@ -273,52 +274,28 @@ base::Status Node::Impl::listen() {
   return {};
 }
 
-void Node::Impl::open_scripts() {
-  if (context_.environment.interpreter == nullptr) {
-    return;
-  }
-  context_.options.redis.interpreter = context_.environment.interpreter;
-  gateway::resp::Options options = context_.options.redis;
-  options.seed = context_.prng.next();
-  options.channels = &context_.parts.channels;
-  context_.parts.scripts = std::make_unique<gateway::resp::ScriptRunner>(
-      gateway::resp::ScriptRunner::Parts{
-          .executor = context_.environment.executor,
-          .router = [this]() -> router::Router& { return *context_.parts.router(); },
-          .info = reporting_,
-          .interpreter = *context_.environment.interpreter},
-      std::move(options));
-}
-
-void Node::Impl::watch_keys() {
-  Machinery& parts = context_.parts;
-  const auto database = [&parts](model::KeyspaceId keyspace) -> std::optional<std::uint32_t> {
-    if (model::is_partitioned(keyspace)) {
-      const model::KeyspaceRecord* const record = parts.router()->map().keyspace(keyspace);
-      return record == nullptr ? std::nullopt : std::optional(record->database);
-    }
-    return gateway::resp::database_of(keyspace);
-  };
-  parts.key_news = std::make_unique<gateway::resp::KeyNews>(gateway::resp::KeyNews::Parts{
-      .channels = parts.channels,
-      .tracking = parts.tracking,
-      .leads =
-          [&parts](model::ShardId shard) {
-            const replica::Replica* const replica = parts.store->find(shard);
-            return replica != nullptr && replica->leads();
-          },
-      .database = database});
-  context_.options.state.watcher = parts.key_news.get();
-  parts.checksums = std::make_unique<cluster::LocalChecksums>(context_.environment.executor,
-                                                              context_.options.consistency);
-  context_.options.state.checksums = parts.checksums.get();
-}
-
 void Node::Impl::build_parts() {
-  open_scripts();
-  watch_keys();
+  Machinery& parts = context_.parts;
+  parts.front_ends.push_back(std::make_unique<RedisFrontEnd>(context_));
+  StoreHooks hooks;
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->attach_to_store(hooks);
+  }
+  build_store(hooks);
+  build_cluster_management(hooks);
+  start_consistency_checks();
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->attach_to_cluster();
+  }
+}
+
+void Node::Impl::build_store(const StoreHooks& hooks) {
   Machinery& parts = context_.parts;
   port::Executor& executor = context_.environment.executor;
+  context_.options.state.watcher = hooks.watcher;
+  parts.checksums =
+      std::make_unique<cluster::LocalChecksums>(executor, context_.options.consistency);
+  context_.options.state.checksums = parts.checksums.get();
   store::Options store_options = std::move(context_.options.store);
   store_options.self = context_.identity.node;
   store_options.protocol_engine = context_.engine->name;
@@ -326,49 +303,61 @@ void Node::Impl::build_parts() {
   store_options.guest_log = leaderless::kJournalShard;
   store_options.guest_rows = {leaderless::stored_rows()};
   store_options.may_drop_guest_rows = [&parts] {
-    return parts.distribution != nullptr && parts.distribution->are_leaderless_keys_replicated();
+    return parts.agent != nullptr && parts.agent->are_leaderless_keys_replicated();
   };
   store_options.replica.sleep_after = kSleepAfter;
   store_options.shared.records = context_.options.state.cache_bytes;
-  // So that its client hears why it was ended.
-  const base::Duration script_time_max =
-      context_.options.redis.call_deadline - base::Duration::seconds(1);
-  store_options.replica.script_time_max = script_time_max;
+  store_options.replica.script_time_max = hooks.script_time_max;
   parts.store =
       std::make_unique<store::Store>(store::Environment{.executor = executor,
                                                         .engine = *parts.engine,
                                                         .log = *parts.log,
                                                         .files = context_.environment.files,
                                                         .transport = *parts.transport,
-                                                        .scripts = parts.scripts.get()},
+                                                        .scripts = hooks.scripts},
                                      std::move(store_options));
   parts.store->set_listener(&serving_);
+}
+
+void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
+  Machinery& parts = context_.parts;
+  port::Executor& executor = context_.environment.executor;
   router::RouterOptions router_options = context_.options.router;
   router_options.shard = kShard;
   router_options.self = context_.identity.node;
   router_options.seed = context_.prng.next();
-  router_options.scripts = parts.scripts.get();
-  router_options.script_time_max = script_time_max;
-  parts.distribution = std::make_unique<Distribution>(Distribution::Parts{
-      .executor = executor,
-      .store = *parts.store,
-      .engine = *parts.engine,
-      .wal = *parts.log,
-      .files = context_.environment.files,
-      .transport = *parts.transport,
-      .process = context_.environment.process,
-      .log = context_.environment.log,
-      .self = {.node = context_.identity.node, .incarnation = context_.identity.incarnation},
-      .state = state_of_pieces(context_.options),
-      .router = router_options,
-      .dead_after = context_.options.dead_after,
-      .merge_after = context_.options.merge_after,
-      .name = context_.origin.name,
-      .labels = context_.options.labels,
-      .journal = *parts.log,
-      .leaderless = context_.options.leaderless,
-      .seed = context_.options.seed,
-      .cluster = context_.identity.cluster});
+  router_options.scripts = hooks.scripts;
+  router_options.script_time_max = hooks.script_time_max;
+  parts.agent = std::make_unique<cluster::ShardAgent>(
+      cluster::ShardAgent::Parts{
+          .executor = executor,
+          .store = *parts.store,
+          .engine = *parts.engine,
+          .wal = *parts.log,
+          .files = context_.environment.files,
+          .transport = *parts.transport,
+          .process = context_.environment.process,
+          .log = context_.environment.log,
+          .self = {.node = context_.identity.node, .incarnation = context_.identity.incarnation},
+          .state = state_of_pieces(context_.options),
+          .router = router_options,
+          .name = context_.origin.name,
+          .labels = context_.options.labels,
+          .journal = *parts.log,
+          .leaderless = context_.options.leaderless,
+          .seed = context_.options.seed,
+          .cluster = context_.identity.cluster},
+      serving_);
+  parts.control_plane = std::make_unique<cluster::ControlPlane>(
+      cluster::ControlPlane::Parts{.executor = executor,
+                                   .store = *parts.store,
+                                   .transport = *parts.transport,
+                                   .agent = *parts.agent,
+                                   .self = context_.identity.node,
+                                   .dead_after = context_.options.dead_after,
+                                   .merge_after = context_.options.merge_after});
+  parts.admin_api =
+      std::make_unique<admin::AdminApi>(executor, *parts.store, *parts.agent, *parts.control_plane);
   parts.store->set_sessions(parts.router());
   parts.admin = std::make_unique<cluster::Admin>(
       cluster::Admin::Parts{.executor = executor,
@@ -380,47 +369,22 @@ void Node::Impl::build_parts() {
                             .engine = *context_.engine,
                             .origin = context_.origin},
       [this] { return admin::local_status_json(reporting_.node_facts()); });
-  open_frames();
-  count_keys();
 }
 
-void Node::Impl::open_frames() {
+void Node::Impl::start_consistency_checks() {
   Machinery& parts = context_.parts;
   port::Executor& executor = context_.environment.executor;
-  const auto has_collections = [this] {
-    return reporting_.cluster_version() >= model::kClusterVersionCollections;
-  };
-  parts.channel_frames =
-      std::make_unique<ChannelFrames>(executor, *parts.transport, parts.channels, has_collections);
-  parts.copy_frames = std::make_unique<CopyFrames>(executor, *parts.transport, parts.tracking,
-                                                   has_collections, context_.prng.next());
   parts.checks = std::make_unique<cluster::ConsistencyChecks>(cluster::ConsistencyChecks::Parts{
       .executor = executor,
       .store = *parts.store,
       .admin = *parts.admin,
-      .reports = parts.distribution->reports(),
+      .reports = parts.agent->reports(),
       .checksums = *parts.checksums,
       .log = context_.environment.log,
       .on_checked = std::bind_front(&NodeListener::on_consistency_check, &context_.listener),
       .self = context_.identity.node,
       .seed = context_.options.seed,
       .options = context_.options.consistency});
-}
-
-void Node::Impl::count_keys() {
-  std::vector<kv::CountedKeys> databases;
-  databases.reserve(gateway::resp::kDatabases);
-  for (std::uint32_t i = 0; i < gateway::resp::kDatabases; ++i) {
-    databases.push_back({.keyspace = gateway::resp::keyspace_of(i)});
-  }
-  const auto home = [this]() -> kv::StateMachine* {
-    replica::Replica* const replica = context_.replica();
-    return replica == nullptr ? nullptr : &replica->state_machine();
-  };
-  port::Executor& executor = context_.environment.executor;
-  context_.parts.keys = std::make_unique<kv::KeyCounter>(executor, std::move(databases), home);
-  context_.parts.script_counts =
-      std::make_unique<kv::KeyCounter>(executor, gateway::resp::keys_of_scripts(), home);
 }
 
 void Node::Impl::watch_version() {
@@ -443,7 +407,7 @@ base::Status Node::Impl::open_shard() {
       origin.joined ? nullptr : std::make_shared<const model::Configuration>(origin.members),
       context_.options.state));
   context_.parts.version->tick(*context_.replica());
-  context_.parts.distribution->open_stored();
+  context_.parts.agent->open_stored();
   return check_membership();
 }
 
@@ -472,100 +436,42 @@ base::Status Node::Impl::check_membership() {
   return {};
 }
 
-// What the directory tells the other nodes' clients, when it listens everywhere: the host where its
-// peers reach it.
-std::string Node::Impl::reached_at(const std::string& listens) const {
-  if (!cluster::is_wildcard(listens)) {
-    return listens;
-  }
-  const model::Member* const self = context_.own_entry();
-  const std::string peer = context_.claimed_address().empty() && self != nullptr
-                               ? self->peer_address
-                               : context_.first_address();
-  return fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), split_address(listens).port);
-}
-
-base::Status Node::Impl::open_cluster_addresses() {
-  const Environment& environment = context_.environment;
+void Node::Impl::start_cluster_management() {
   Machinery& parts = context_.parts;
-  std::map<std::string, std::string> reached;
-  for (const auto& [keyspace, listens] : context_.options.redis_cluster) {
-    gateway::resp::Options redis = context_.options.redis;
-    redis.seed = context_.prng.next();
-    redis.channels = &parts.channels;
-    redis.tracking = &parts.tracking;
-    const std::map<std::string, std::string>& given = context_.options.advertise_redis_cluster;
-    reached[keyspace] = given.contains(keyspace) ? given.at(keyspace) : reached_at(listens);
-    ClusterAddress& opened = parts.cluster_addresses.emplace_back();
-    opened.view =
-        std::make_unique<SlotView>(SlotView::Parts{.router = parts.distribution->router(),
-                                                   .reports = parts.distribution->reports(),
-                                                   .store = *parts.store,
-                                                   .self = context_.identity.node,
-                                                   .keyspace = keyspace,
-                                                   .address = reached[keyspace]});
-    redis.cluster = opened.view.get();
-    opened.server = std::make_unique<gateway::resp::Server>(
-        environment.executor, environment.network, parts.distribution->router(), std::move(redis),
-        reporting_);
-    port::Network* const own = environment.redis_cluster_network;
-    OSTRAKA_TRY(opened.server->listen(own == nullptr ? environment.network : *own, listens));
-  }
-  parts.distribution->announce(std::move(reached));
-  return {};
-}
-
-// In plain and with TLS, each where it is asked for. `secure_at`: where the latter is.
-template <class Server>
-base::Status Node::Impl::listen_for_clients(Server& server, const std::string& plain,
-                                            const std::string& secure, std::string& secure_at) {
-  if (!plain.empty()) {
-    OSTRAKA_TRY(server.start(plain));
-  }
-  if (!secure.empty()) {
-    OSTRAKA_ASSERT(context_.environment.secure_network != nullptr, "its user asked for TLS");
-    OSTRAKA_ASSIGN(secure_at, server.listen(*context_.environment.secure_network, secure));
-  }
-  return {};
+  parts.admin->set_keyspaces(std::bind_front(&admin::AdminApi::handle, parts.admin_api.get()));
+  parts.control_plane->start_controller(*parts.admin);
+  parts.agent->attach(*parts.admin);
+  parts.control_plane->start_voter_management(*parts.admin);
+  parts.agent->start();
 }
 
 base::Status Node::Impl::open_front_ends() {
   const Environment& environment = context_.environment;
   const Options& options = context_.options;
   Machinery& parts = context_.parts;
-  gateway::resp::Options redis = options.redis;
-  redis.seed = context_.prng.next();
-  redis.channels = &parts.channels;
-  redis.tracking = &parts.tracking;
-  parts.redis = std::make_unique<gateway::resp::Server>(environment.executor, environment.network,
-                                                        parts.distribution->router(),
-                                                        std::move(redis), reporting_);
-  OSTRAKA_TRY(listen_for_clients(*parts.redis, options.redis_listen, options.redis_tls_listen,
-                                 context_.redis_tls));
-  OSTRAKA_TRY(open_cluster_addresses());
+  context_.has_opened_front_ends = true;
+  gateway::ClientMemory* memory = nullptr;
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    OSTRAKA_TRY(front_end->open());
+    memory = memory == nullptr ? front_end->client_memory() : memory;
+  }
   parts.http = std::make_unique<gateway::http::Server>(
-      environment.executor, environment.network,
-      gateway::http::ServerOptions{.memory = &parts.redis->memory()});
+      environment.executor, environment.network, gateway::http::ServerOptions{.memory = memory});
   admin::add_routes(*parts.http, {.admin = *parts.admin,
                                   .checks = *parts.checks,
                                   .store = *parts.store,
-                                  .leaderless = parts.distribution->leaderless(),
+                                  .leaderless = parts.agent->leaderless(),
                                   .status = reporting_,
                                   .password = options.redis.password,
                                   .alive = context_.alive()});
-  OSTRAKA_TRY(listen_for_clients(*parts.http, options.http_listen, options.http_tls_listen,
-                                 context_.http_tls));
+  OSTRAKA_TRY(listen_for_clients(environment, *parts.http, options.http_listen,
+                                 options.http_tls_listen, context_.http_tls));
   context_.serving = true;
   if (context_.replica() == nullptr) {
     forming_.begin();
   }
   serving_.begin();
-  parts.distribution->on_routed = [&parts] {
-    if (parts.redis != nullptr) {
-      parts.redis->look_at_databases();
-    }
-  };
-  parts.distribution->begin(*parts.admin);
+  start_cluster_management();
   const model::Configuration* configuration = parts.admin->configuration();
   if (configuration != nullptr && configuration->voters.size() == 1 && !configuration->is_joint() &&
       configuration->voters.front().id == context_.identity.node) {

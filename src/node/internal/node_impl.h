@@ -41,18 +41,13 @@ class Node::Impl final {
   [[nodiscard]] base::Status open_transport();
   [[nodiscard]] base::Status listen();
   void build_parts();
-  void open_frames();
-  void count_keys();
+  void build_store(const StoreHooks& hooks);
+  void build_cluster_management(const StoreHooks& hooks);
+  void start_consistency_checks();
+  void start_cluster_management();
   void watch_version();
   [[nodiscard]] base::Status open_shard();
   [[nodiscard]] base::Status check_membership();
-  [[nodiscard]] std::string reached_at(const std::string& listens) const;
-  void open_scripts();
-  void watch_keys();
-  [[nodiscard]] base::Status open_cluster_addresses();
-  template <class Server>
-  [[nodiscard]] base::Status listen_for_clients(Server& server, const std::string& plain,
-                                                const std::string& secure, std::string& secure_at);
   [[nodiscard]] base::Status open_front_ends();
 
   NodeContext context_;

@@ -49,7 +49,6 @@ Serving::Serving(NodeContext& node)
       housekeeping_(node.environment.executor.make_timer([this] { keep_house(); })),
       clock_report_(node.environment.log,
                     [&node](model::NodeId id) { return node.parts.admin->name_of(id); }),
-      copy_watch_(node.parts.tracking),
       leaderless_since_(node.now()) {}
 
 void Serving::begin() {
@@ -94,15 +93,17 @@ void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId 
     return;
   }
   if (type == peer::FrameType::shard_report && !from.is_none()) {
-    parts.distribution->on_report(from, body);
+    parts.agent->on_report(from, body);
     return;
   }
   if (type == peer::FrameType::leaderless && !from.is_none()) {
-    parts.distribution->leaderless().on_frame(from, body);
+    parts.agent->leaderless().on_frame(from, body);
     return;
   }
-  if (!from.is_none() && (parts.channel_frames->on_frame(from, type, body) ||
-                          parts.copy_frames->on_frame(from, type, body))) {
+  if (!from.is_none() &&
+      std::ranges::any_of(parts.front_ends, [&](const std::unique_ptr<FrontEnd>& front_end) {
+        return front_end->on_frame(from, type, body);
+      })) {
     return;
   }
   if (from.is_none() || parts.router()->on_frame(from, type, shard, body) ||
@@ -119,10 +120,11 @@ void Serving::on_connected(model::NodeId peer) {
   if (node_.parts.router() != nullptr) {
     node_.parts.store->on_connected(peer);
     node_.parts.router()->on_connected(peer);
-    node_.parts.distribution->reports().on_peer(peer, true);
-    node_.parts.distribution->leaderless().on_connection(peer, true);
-    node_.parts.channel_frames->on_peer(peer, true);
-    node_.parts.copy_frames->on_peer(peer, true);
+    node_.parts.agent->reports().on_peer(peer, true);
+    node_.parts.agent->leaderless().on_connection(peer, true);
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_peer(peer, true);
+    }
   }
 }
 
@@ -130,18 +132,21 @@ void Serving::on_disconnected(model::NodeId peer, bool refused) {
   if (node_.parts.router() != nullptr) {
     node_.parts.store->on_disconnected(peer, refused);
     node_.parts.router()->on_disconnected(peer);
-    node_.parts.distribution->reports().on_peer(peer, false);
-    node_.parts.distribution->leaderless().on_connection(peer, false);
-    node_.parts.channel_frames->on_peer(peer, false);
-    node_.parts.copy_frames->on_peer(peer, false);
+    node_.parts.agent->reports().on_peer(peer, false);
+    node_.parts.agent->leaderless().on_connection(peer, false);
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_peer(peer, false);
+    }
     node_.parts.admin->on_disconnected(peer);
   }
 }
 
 void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) {
   if (shard != kShard) {
-    node_.parts.distribution->on_role(shard);
-    node_.parts.copy_frames->on_role(shard, change.role == protocol::Role::leader);
+    node_.parts.agent->on_role(shard);
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_role(shard, change.role == protocol::Role::leader);
+    }
     node_.log(LogLevel::debug, fmt::format("shard {}: {} in term {}", shard.value(),
                                            text_of(change.role), change.term.value()));
     return;
@@ -233,12 +238,37 @@ model::ClusterVersion Serving::version_due(model::ShardId shard) const {
                                             : home->cluster_version();
 }
 
+void Serving::on_leader_heard(model::ShardId shard) {
+  node_.parts.control_plane->controller().on_leader_heard(shard);
+}
+
+void Serving::on_directory(const model::Directory& directory) {
+  node_.parts.control_plane->rings().on_directory(directory);
+}
+
+void Serving::on_routed() {
+  node_.parts.control_plane->on_routed();
+  const bool is_migrating = node_.parts.control_plane->is_migrating();
+  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+    front_end->on_routed(is_migrating);
+  }
+}
+
+void Serving::on_leader_tick(const model::Directory& directory) {
+  node_.parts.control_plane->rings().look(directory);
+}
+
+void Serving::on_version_checked(bool supports_keyspaces) {
+  node_.parts.admin_api->run_deferred(supports_keyspaces);
+}
+
 void Serving::keep_house() {
   housekeeping_->arm(node_.now() + kHousekeeping);
   peer_watch_.look();
   replica::Replica* replica = node_.replica();
-  copy_watch_.look(replica, node_.now());
-  node_.parts.copy_frames->look();
+  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+    front_end->tick();
+  }
   if (replica == nullptr) {
     leaderless_since_ = node_.now();
     return;

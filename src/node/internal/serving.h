@@ -6,7 +6,6 @@
 
 #include "cluster/membership/clock_skew_report.h"
 #include "node/internal/address_change.h"
-#include "node/internal/copy_watch.h"
 #include "node/internal/greeting.h"
 #include "node/internal/node_context.h"
 #include "node/internal/peer_watch.h"
@@ -18,7 +17,9 @@
 
 namespace ostraka::node {
 
-class Serving final : public peer::TransportHandler, public store::StoreListener {
+class Serving final : public peer::TransportHandler,
+                      public store::StoreListener,
+                      public cluster::ShardAgent::Listener {
  public:
   explicit Serving(NodeContext& node);
 
@@ -37,10 +38,10 @@ class Serving final : public peer::TransportHandler, public store::StoreListener
   void on_removed(model::ShardId shard) override;
   void on_closed(replica::Replica& copy) override { node_.closed_copies.add(copy); }
   void on_merge(model::ShardId shard, model::ShardId right) override {
-    node_.parts.distribution->on_merge(shard, right);
+    node_.parts.agent->on_merge(shard, right);
   }
   void on_split(model::ShardId shard, model::ShardId child) override {
-    node_.parts.distribution->on_split(shard, child);
+    node_.parts.agent->on_split(shard, child);
   }
   void on_stopped(model::ShardId shard, const base::Error& reason) override;
   void on_state_hash(model::ShardId shard, model::LogIndex index, std::uint64_t hash) override {
@@ -52,6 +53,12 @@ class Serving final : public peer::TransportHandler, public store::StoreListener
   void on_log_damage(const base::Error& damage) override;
   void on_fitness(model::ShardId shard, const replica::Fitness& fitness) override;
   [[nodiscard]] model::ClusterVersion version_due(model::ShardId shard) const override;
+  // cluster::ShardAgent::Listener
+  void on_leader_heard(model::ShardId shard) override;
+  void on_directory(const model::Directory& directory) override;
+  void on_routed() override;
+  void on_leader_tick(const model::Directory& directory) override;
+  void on_version_checked(bool supports_keyspaces) override;
 
  private:
   void keep_house();
@@ -65,7 +72,6 @@ class Serving final : public peer::TransportHandler, public store::StoreListener
   AddressChange address_change_;
   std::unique_ptr<port::Timer> housekeeping_;
   cluster::ClockReport clock_report_;
-  CopyWatch copy_watch_;
   base::Instant leaderless_since_;
   bool had_leader_ = false;  // at the last change of role
 };

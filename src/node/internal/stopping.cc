@@ -18,11 +18,11 @@ void Stopping::begin(std::move_only_function<void()> on_stopped) {
   on_stopped_ = std::move(on_stopped);
   node_.serving = false;
   deadline_ = node_.now() + node_.options.stop_limit;
-  if (node_.parts.redis == nullptr) {
+  if (!node_.has_opened_front_ends) {
     close();
     return;
   }
-  node_.parts.distribution->hand_over();
+  node_.parts.agent->hand_over();
   // Clients are served until another node leads.
   hand_over();
 }
@@ -72,14 +72,14 @@ void Stopping::hand_over() {
 // No new connections; what is in flight is answered.
 void Stopping::drain() {
   const base::Instant limit = node_.now() + node_.options.drain_limit;
-  for (const ClusterAddress& address : node_.parts.cluster_addresses) {
-    address.server->drain(std::min(limit, deadline_), [] {});
+  draining_ = node_.parts.front_ends.size();
+  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+    front_end->drain(std::min(limit, deadline_), [this, alive = node_.alive()] {
+      if (!alive.expired() && --draining_ == 0) {
+        close();
+      }
+    });
   }
-  node_.parts.redis->drain(std::min(limit, deadline_), [this, alive = node_.alive()] {
-    if (!alive.expired()) {
-      close();
-    }
-  });
 }
 
 // The checkpoint makes the next start short. It is not worth a stop that does not end: the log
@@ -112,7 +112,10 @@ void Stopping::stop_parts() {
   parts.http->stop();
   parts.checks->stop();
   parts.admin->stop();
-  parts.distribution->stop();
+  parts.control_plane->stop();
+  parts.agent->leaderless().stop();
+  parts.admin_api->stop();
+  parts.agent->stop();
   parts.router()->stop();
   parts.store->stop();
   parts.transport->stop();

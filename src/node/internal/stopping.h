@@ -1,4 +1,4 @@
-// Stopping: leadership is handed over while clients are still served, the Redis front end drains,
+// Stopping: leadership is handed over while clients are still served, the front ends drain,
 // a last checkpoint makes the next start short.
 //
 // Threads: one reactor. Ends within options.stop_limit.
@@ -6,6 +6,7 @@
 
 #include "node/internal/node_context.h"
 
+#include <cstddef>
 #include <functional>
 
 namespace ostraka::node {
@@ -28,6 +29,7 @@ class Stopping {
   std::move_only_function<void()> on_closing_;
   std::move_only_function<void()> on_stopped_;
   base::Instant deadline_ = base::Instant::never();
+  std::size_t draining_ = 0;  // front ends that have not finished draining
 };
 
 }  // namespace ostraka::node

@@ -198,7 +198,7 @@ class WrittenShards final : public gateway::resp::WriteTracker {
   // A majority less the leader. If the shard is none or gone: the fewest in its keyspace.
   [[nodiscard]] std::uint32_t majority_of(model::ShardId id, model::KeyspaceId keyspace) const {
     const model::ShardRecord* const known = map().shard(id);
-    const auto& heard = node_.parts.distribution->reports().heard();
+    const auto& heard = node_.parts.agent->reports().heard();
     std::uint32_t fewest = kNoShardCounted;
     for (const model::ShardRecord& shard :
          known == nullptr ? map().shards(keyspace) : std::span(known, 1)) {

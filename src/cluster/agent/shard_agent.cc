@@ -1,36 +1,26 @@
-#include "node/internal/distribution.h"
+#include "cluster/agent/shard_agent.h"
 
-#include "admin/views/node_view.h"
+#include "cluster/directory/keyspace_definition.h"
 #include "cluster/directory/reported_bounds.h"
 #include "cluster/json_text.h"
-#include "cluster/membership/removal_guard.h"
 #include "cluster/rpc/admin_service.h"
 #include "txn/transaction_layer.h"
 
 #include <algorithm>
 #include <utility>
 
-namespace ostraka::node {
+namespace ostraka::cluster {
 namespace {
 
 constexpr base::Duration kLook = base::Duration::milliseconds(50);
-// While a database moves: its clients wait for what the directory says next.
-constexpr base::Duration kMovesLook = base::Duration::milliseconds(4);
-constexpr model::ClusterVersion kNeeded{2};
-// A new cluster has it by then.
-constexpr base::Duration kEarlyLimit = base::Duration::seconds(3);
 constexpr base::Duration kAnnounceAgain = base::Duration::seconds(5);
 constexpr base::Duration kReadAgain = base::Duration::milliseconds(500);
 
-bool is_any_moving(const model::Directory& directory) {
-  return std::ranges::any_of(directory.keyspaces,
-                             [](const auto& keyspace) { return !keyspace.progress.empty(); });
-}
-
 }  // namespace
 
-Distribution::Distribution(const Parts& parts)
+ShardAgent::ShardAgent(const Parts& parts, Listener& listener)
     : parts_(parts),
+      listener_(listener),
       log_(parts.executor, parts.log),
       reports_({.executor = parts.executor,
                 .store = parts.store,
@@ -67,104 +57,36 @@ Distribution::Distribution(const Parts& parts)
               [this] { followed_ = 0; }),
       versions_(parts.store),
       histories_({parts.executor, parts.store, router_, directory_}),
-      orders_(parts.executor, parts.store),
       copy_answers_(parts.store, parts.self.node),
-      recovery_({.executor = parts.executor,
-                 .store = parts.store,
-                 .reports = reports_,
-                 .directory = directory_,
-                 .copies = copy_answers_,
-                 .self = parts.self.node,
-                 .dead_after = parts.dead_after}),
-      merger_({.executor = parts.executor,
-               .reports = reports_,
-               .log = log_,
-               .merge_after = parts.merge_after}),
-      controller_({.executor = parts.executor,
-                   .store = parts.store,
-                   .transport = parts.transport,
-                   .reports = reports_,
-                   .nodes = nodes_,
-                   .directory = directory_,
-                   .merger = merger_,
-                   .orders = orders_,
-                   .recovery = recovery_,
-                   .log = log_,
-                   .self = parts.self.node,
-                   .dead_after = parts.dead_after}),
-      voters_({parts.executor, parts.store, router_, log_, parts.self.node, parts.dead_after,
-               [this](model::NodeId node) { return controller_.silence_of(node); }}),
       frozen_(
           {.executor = parts.executor,
            .store = parts.store,
            .reports = reports_,
            .directory = [this]() -> const model::Directory& { return router_.map().directory(); }}),
-      rings_({parts.executor, parts.store, leaderless_, directory_, controller_, log_}),
-      requests_({.executor = parts.executor,
-                 .store = parts.store,
-                 .reports = reports_,
-                 .nodes = nodes_,
-                 .directory = directory_,
-                 .merger = merger_,
-                 .orders = orders_,
-                 .controller = controller_,
-                 .recovery = recovery_,
-                 .rings = rings_}),
-      history_requests_({parts.executor, parts.store, router_, directory_, requests_}),
-      mover_({.executor = parts.executor, .router = router_, .directory = directory_, .log = log_}),
-      cut_counts_(parts.executor, router_),
-      moves_timer_(parts.executor.make_timer([this] { look_at_moves(); })),
       timer_(parts.executor.make_timer([this] { look(); })) {
   router_.set_leaderless(leaderless_);
 }
 
-Distribution::~Distribution() { alive_.reset(); }
+ShardAgent::~ShardAgent() { alive_.reset(); }
 
-void Distribution::begin(cluster::Admin& admin) {
-  admin.set_keyspaces(
-      [this](const std::string& what, const std::string& body, cluster::Admin::OnReply on_reply) {
-        const replica::Replica* home = parts_.store.find(model::kHomeShard);
-        if (home->cluster_version() >= kNeeded) {
-          history_requests_.handle(what, body, std::move(on_reply));
-        } else {
-          early_.push_back({what, body, std::move(on_reply), parts_.executor.now() + kEarlyLimit});
-        }
-      });
-  admin.set_copies([this](const std::string& body, cluster::Admin::OnReply on_reply) {
+void ShardAgent::attach(Admin& admin) {
+  admin.set_copies([this](const std::string& body, Admin::OnReply on_reply) {
     copy_answers_.answer(body, std::move(on_reply));
   });
-  admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
-    const model::Directory& directory = router_.map().directory();
-    const std::string need =
-        cluster::removal_objection(member, directory, controller_.picture_of(directory), silent,
-                                   controller_.silence_of(member.id));
-    return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, directory) : need;
-  });
-  recovery_.begin(admin);
   admin_ = &admin;
-  merger_.begin(admin);
-  controller_.begin(admin);
   frozen_.begin(admin);
-  admin.set_voter_policy(voters_);
-  voters_.begin();
-  if (const std::shared_ptr<const cluster::ReadDirectory> stored = local_.read();
-      stored != nullptr) {
+}
+
+void ShardAgent::start() {
+  if (const std::shared_ptr<const ReadDirectory> stored = local_.read(); stored != nullptr) {
     checkpoints_.begin(*stored);
   }
   look();
 }
 
-placement::Overview Distribution::overview() const {
-  placement::Picture picture = controller_.picture_of(router_.map().directory());
-  for (placement::NodePicture& node : picture.nodes) {
-    node.alive = reports_.is_connected(node.id);  // only a controller counts how long one is silent
-  }
-  return placement::overview(picture);
-}
-
 // Who leads a shard that was only expected tells everybody that the split is done: nobody waits for
 // the directory to say so.
-void Distribution::on_leader(model::ShardId shard) {
+void ShardAgent::on_leader(model::ShardId shard) {
   const model::ShardRecord* record = router_.map().shard(shard);
   const bool has_moved =
       record != nullptr && reports_.heard().at(shard).report.epoch > record->bounds.epoch;
@@ -172,30 +94,30 @@ void Distribution::on_leader(model::ShardId shard) {
     route();
   }
   router_.on_leader_heard(shard);
-  controller_.on_leader_heard(shard);
+  listener_.on_leader_heard(shard);
 }
 
-void Distribution::on_report(model::NodeId from, base::ByteView body) {
-  if (cluster::is_node_report(body)) {
+void ShardAgent::on_report(model::NodeId from, base::ByteView body) {
+  if (is_node_report(body)) {
     nodes_.on_frame(from, body);
   } else {
     reports_.on_frame(from, body);
   }
 }
 
-void Distribution::on_role(model::ShardId shard) {
+void ShardAgent::on_role(model::ShardId shard) {
   reports_.on_change(shard);
   versions_.on_role(shard);
   histories_.on_role(shard);
 }
 
-void Distribution::on_split(model::ShardId shard, model::ShardId child) {
+void ShardAgent::on_split(model::ShardId shard, model::ShardId child) {
   copies_.on_split(shard, child);
   reports_.on_change(shard);
   reports_.on_change(child);
 }
 
-void Distribution::hand_over() {
+void ShardAgent::hand_over() {
   for (const model::ShardId shard : parts_.store.shards()) {
     replica::Replica& replica = *parts_.store.find(shard);
     if (shard == model::kHomeShard || !replica.leads()) {
@@ -215,29 +137,24 @@ void Distribution::hand_over() {
   }
 }
 
-void Distribution::stop() {
+void ShardAgent::stop() {
   timer_->disarm();
-  moves_timer_->disarm();
-  mover_.stop();
-  leaderless_.stop();
-  is_stopped_ = true;
-  for (Early& early : std::exchange(early_, {})) {
-    early.on_reply(base::fail(base::ErrorCode::shutting_down));
-  }
-  controller_.stop();
-  voters_.stop();
   checkpoints_.stop();
-  recovery_.stop();
   frozen_.stop();
-  merger_.stop();
-  requests_.stop();
   copies_.stop();
   appointments_.stop();
   parted_.stop();
   reports_.stop();
 }
 
-void Distribution::look() {
+void ShardAgent::refresh_routes() {
+  replica::Replica* home = parts_.store.find(model::kHomeShard);
+  if (home != nullptr && local_directory_version(*home) != routed_) {
+    route();
+  }
+}
+
+void ShardAgent::look() {
   timer_->arm(parts_.executor.now() + kLook);
   copies_.listen(parts_.executor.now());
   replica::Replica* home = parts_.store.find(model::kHomeShard);
@@ -245,7 +162,7 @@ void Distribution::look() {
     return;
   }
   versions_.tick();
-  const std::uint64_t version = cluster::local_directory_version(*home);
+  const std::uint64_t version = local_directory_version(*home);
   if (version != routed_) {
     route();
   }
@@ -255,14 +172,14 @@ void Distribution::look() {
     parted_.look_at(appointments_.shards());
   }
   if (home->leads()) {
-    rings_.look(router_.map().directory());
+    listener_.on_leader_tick(router_.map().directory());
   }
   // A node that is new, was down or is cut off may not have heard of a keyspace. If it called the
   // database unknown, the writes behind a pipelined SELECT would go to the previous database.
   is_followed_recent_ = is_followed_recent_ && !home->leader().is_none();
   router_.trust_map(router_.ready() && is_followed_recent_ && routed_ >= followed_);
-  const bool may_begin = home->cluster_version() >= kNeeded;
-  answer_early(may_begin);
+  const bool may_begin = home->cluster_version() >= kKeyspacesVersion;
+  listener_.on_version_checked(may_begin);
   if (may_begin) {
     announce_self(router_.map().directory());
   }
@@ -277,40 +194,8 @@ void Distribution::look() {
   }
 }
 
-void Distribution::look_at_moves() {
-  if (is_stopped_) {
-    return;
-  }
-  replica::Replica* home = parts_.store.find(model::kHomeShard);
-  if (home != nullptr && cluster::local_directory_version(*home) != routed_) {
-    route();
-  }
-  mover_.look(home != nullptr && home->leads());
-  if (is_any_moving(router_.map().directory())) {
-    moves_timer_->arm(parts_.executor.now() + kMovesLook);
-  }
-}
-
-void Distribution::answer_early(bool may_begin) {
-  for (std::size_t i = 0; i < early_.size();) {
-    if (!may_begin && parts_.executor.now() < early_[i].deadline) {
-      ++i;
-      continue;
-    }
-    Early early = std::move(early_[i]);
-    early_.erase(early_.begin() + static_cast<std::ptrdiff_t>(i));
-    if (may_begin) {
-      history_requests_.handle(early.what, early.body, std::move(early.on_reply));
-    } else {
-      early.on_reply(base::fail(base::ErrorCode::unsupported,
-                                "keyspaces need cluster version 2: every node must run a program "
-                                "that knows it, see --raise-version-after"));
-    }
-  }
-}
-
 // What the operator said at the start goes into the directory, once it can be written.
-void Distribution::announce_self(const model::Directory& directory) {
+void ShardAgent::announce_self(const model::Directory& directory) {
   const base::Instant now = parts_.executor.now();
   const auto at = std::ranges::find(directory.nodes, parts_.self.node, &model::NodeRecord::id);
   const model::NodeRecord known = at == directory.nodes.end() ? model::NodeRecord{} : *at;
@@ -328,9 +213,7 @@ void Distribution::announce_self(const model::Directory& directory) {
     change["labels"] = parts_.labels;
   }
   admin_->execute(
-      {.op = cluster::AdminOp::keyspaces,
-       .name = cluster::to_text(change),
-       .address = "node/change"},
+      {.op = AdminOp::keyspaces, .name = to_text(change), .address = "node/change"},
       [this, labels, alive = std::weak_ptr<bool>(alive_)](const base::Result<std::string>& done) {
         if (labels && done.has_value() && !alive.expired()) {
           parts_.labels.clear();
@@ -338,8 +221,8 @@ void Distribution::announce_self(const model::Directory& directory) {
       });
 }
 
-void Distribution::route() {
-  const std::shared_ptr<const cluster::ReadDirectory> read = local_.read();
+void ShardAgent::route() {
+  const std::shared_ptr<const ReadDirectory> read = local_.read();
   if (read == nullptr) {
     return;
   }
@@ -347,39 +230,32 @@ void Distribution::route() {
   checkpoints_.on_directory(*read);
   histories_.on_directory(read->directory);
   appointments_.on_directory(read->directory);
-  rings_.on_directory(read->directory);
+  listener_.on_directory(read->directory);
   reports_.begin();
   reports_.keep_only(read->directory);
   expected_.clear();
   model::Directory directory = read->directory;
   std::vector<model::ShardRecord>& shards = directory.shards;
-  cluster::take_bounds(shards, reports_.heard());
+  take_bounds(shards, reports_.heard());
   for (model::ShardRecord& shard : shards) {
-    model::ShardRecord* parent = shard.expected ? cluster::parent_of(shard, shards) : nullptr;
+    model::ShardRecord* parent = shard.expected ? parent_of(shard, shards) : nullptr;
     if (parent == nullptr) {
       continue;
     }
     if (reports_.leader_of(shard.id).is_none()) {
       expected_.insert(shard.id);
     } else {
-      cluster::take_apart(*parent, shard);
+      take_apart(*parent, shard);
     }
   }
   router_.set_map(std::make_shared<const router::ShardMap>(std::move(directory)));
-  if (is_any_moving(read->directory)) {
-    moves_timer_->arm(parts_.executor.now() + kMovesLook);
-    cut_counts_.refresh();
-  }
-  if (on_routed) {
-    on_routed();
-  }
+  listener_.on_routed();
 }
 
-void Distribution::follow() {
+void ShardAgent::follow() {
   reading_ = true;
   read_again_at_ = parts_.executor.now() + kReadAgain;
-  directory_.read([this,
-                   alive = std::weak_ptr<bool>(alive_)](base::Result<cluster::ReadDirectory> read) {
+  directory_.read([this, alive = std::weak_ptr<bool>(alive_)](base::Result<ReadDirectory> read) {
     if (alive.expired()) {
       return;
     }
@@ -404,4 +280,4 @@ void Distribution::follow() {
   });
 }
 
-}  // namespace ostraka::node
+}  // namespace ostraka::cluster

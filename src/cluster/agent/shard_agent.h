@@ -1,12 +1,10 @@
-// Everything on this node about keyspaces that are cut into shards: what the directory says, which
-// copies are here, who leads what elsewhere, and, where the home shard is led, the controller.
+// The part of cluster management that runs on every node. It follows the directory, keeps the local
+// replicas and the router's shard map in line with it, and exchanges reports with the other nodes.
 //
-// Clusters without such keyspaces pay a look at one key, twenty times a second. Threads: one
-// reactor. Ownership: Machinery; the parts that it is given outlive it.
+// A cluster without sharded keyspaces pays one key lookup, twenty times a second. Threads: one
+// reactor. Ownership: the parts and the listener that it is given outlive it.
 #pragma once
 
-#include "admin/api/history_requests.h"
-#include "admin/api/keyspace_requests.h"
 #include "cluster/agent/diverged_replicas.h"
 #include "cluster/agent/frozen_shards.h"
 #include "cluster/agent/leaderless_host.h"
@@ -17,34 +15,52 @@
 #include "cluster/agent/replica_manager.h"
 #include "cluster/agent/replica_shard.h"
 #include "cluster/agent/shard_versions.h"
-#include "cluster/controller/controller.h"
-#include "cluster/controller/merge_coordinator.h"
-#include "cluster/controller/ring_manager.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/directory/directory_checkpoints.h"
-#include "cluster/membership/voter_manager.h"
-#include "cluster/migration/migration_manager.h"
+#include "cluster/log.h"
+#include "cluster/process_info.h"
 #include "cluster/rate_limited_log.h"
+#include "cluster/reports/node_reports.h"
 #include "cluster/reports/shard_reports.h"
 #include "cluster/rpc/admin_service.h"
 #include "leaderless/service.h"
-#include "node/environment.h"
-#include "node/internal/cut_counts.h"
-#include "placement/overview.h"
+#include "model/cluster_version.h"
 #include "router/cluster_router.h"
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <vector>
+#include <utility>
 
-namespace ostraka::node {
+namespace ostraka::cluster {
 
-class Distribution {
+// The first cluster version that has a directory of keyspaces.
+inline constexpr model::ClusterVersion kKeyspacesVersion{2};
+
+class ShardAgent {
  public:
+  // Connects the agent to the control plane, the admin API and the front ends.
+  class Listener {
+   public:
+    Listener() = default;
+    Listener(const Listener&) = delete;
+    Listener& operator=(const Listener&) = delete;
+    virtual ~Listener() = default;
+
+    // A report has named the leader of the shard.
+    virtual void on_leader_heard(model::ShardId shard) = 0;
+    // The local replica of the directory was read. The router still has the previous map.
+    virtual void on_directory(const model::Directory& directory) = 0;
+    // The router has a new shard map.
+    virtual void on_routed() = 0;
+    // Called on each tick while this node leads the meta shard.
+    virtual void on_leader_tick(const model::Directory& directory) = 0;
+    // Called on each tick, with whether the cluster version has reached kKeyspacesVersion.
+    virtual void on_version_checked(bool supports_keyspaces) = 0;
+  };
+
   struct Parts {
     port::Executor& executor;
     store::Store& store;
@@ -57,8 +73,6 @@ class Distribution {
     model::Holder self;
     kv::StateMachineOptions state;  // of each copy
     router::RouterOptions router;
-    base::Duration dead_after;
-    base::Duration merge_after;
     std::string name;                           // of this node
     std::map<std::string, std::string> labels;  // given at the start, until the directory has them
     port::LogStore& journal;
@@ -67,31 +81,34 @@ class Distribution {
     model::ClusterId cluster;
   };
 
-  explicit Distribution(const Parts& parts);
-  ~Distribution();
-  Distribution(const Distribution&) = delete;
-  Distribution& operator=(const Distribution&) = delete;
+  ShardAgent(const Parts& parts, Listener& listener);
+  ~ShardAgent();
+  ShardAgent(const ShardAgent&) = delete;
+  ShardAgent& operator=(const ShardAgent&) = delete;
 
   [[nodiscard]] router::ClusterRouter& router() { return router_; }
   [[nodiscard]] const router::ClusterRouter& router() const { return router_; }
-  [[nodiscard]] cluster::ShardReports& reports() { return reports_; }
+  [[nodiscard]] ShardReports& reports() { return reports_; }
   // Whether anti-entropy can bring this node's leaderless rows back. False while that is unknown.
   [[nodiscard]] bool are_leaderless_keys_replicated() const {
     return are_leaderless_keys_replicated_;
   }
   [[nodiscard]] leaderless::Service& leaderless() { return leaderless_; }
-  [[nodiscard]] CutCounts& cut_counts() { return cut_counts_; }
+  [[nodiscard]] NodeReports& node_reports() { return nodes_; }
+  [[nodiscard]] DirectoryAccess& directory() { return directory_; }
+  [[nodiscard]] CopyAnswers& replica_inspection() { return copy_answers_; }
+  [[nodiscard]] Log& log() { return log_; }
   [[nodiscard]] std::uint64_t lost_writes() const { return parted_.lost_writes(); }
   // As CopyKeeper::kept().
   [[nodiscard]] std::map<model::ShardId, std::string> kept() const { return copies_.kept(); }
-  // Told whenever the router has got another map.
-  std::function<void()> on_routed;
-  // By what this node hears, whether it controls or not.
-  [[nodiscard]] placement::Overview overview() const;
   // Opens what the disk has. Blocks (start-up); the home shard is open.
   void open_stored() { copies_.open_stored(); }
-  // From then on the directory is followed, and requests are answered through `admin`.
-  void begin(cluster::Admin& admin);
+  // From then on the agent sends and answers requests through `admin`.
+  void attach(Admin& admin);
+  // Starts to follow the directory. Requires attach().
+  void start();
+  // Gives the router a new shard map at once if the local directory has changed.
+  void refresh_routes();
   // Where clients of Redis Cluster reach this node, by keyspace.
   void announce(std::map<std::string, std::string> cluster_addresses) {
     cluster_addresses_ = std::move(cluster_addresses);
@@ -107,48 +124,37 @@ class Distribution {
   }
   // Offers every leadership to another node; nobody waits for the answers.
   void hand_over();
+  // The caller stops router() and leaderless() itself.
   void stop();
 
  private:
   void look();
-  void look_at_moves();
   void route();
   void on_leader(model::ShardId shard);
   void announce_self(const model::Directory& directory);
-  void answer_early(bool may_begin);
   void follow();
 
   Parts parts_;
-  cluster::GuardedLog log_;  // a step that has to wait is tried several times a second
-  cluster::LoadSamples samples_;
-  cluster::ShardReports reports_;
-  cluster::NodeReports nodes_;
-  cluster::ReplicaShards shards_;
-  cluster::LeaderlessHost leaderless_host_;
+  Listener& listener_;
+  GuardedLog log_;  // a step that has to wait is tried several times a second
+  LoadSamples samples_;
+  ShardReports reports_;
+  NodeReports nodes_;
+  ReplicaShards shards_;
+  LeaderlessHost leaderless_host_;
   leaderless::Service leaderless_;
   router::ClusterRouter router_;
-  cluster::LocalDirectory local_;
-  cluster::DirectoryAccess directory_;
-  cluster::DirectoryCheckpoints checkpoints_;
-  cluster::CopyKeeper copies_;
-  cluster::Adoption adoption_;
-  cluster::Appointments appointments_;
-  cluster::PartedCopies parted_;
-  cluster::PieceVersions versions_;
-  cluster::HistoryKeeper histories_;
-  cluster::ShardOrders orders_;
-  cluster::CopyAnswers copy_answers_;
-  cluster::ShardRecovery recovery_;
-  cluster::Merger merger_;
-  cluster::Controller controller_;
-  cluster::VoterKeeper voters_;
-  cluster::FrozenShards frozen_;
-  cluster::RingKeeper rings_;
-  admin::KeyspaceRequests requests_;
-  admin::HistoryRequests history_requests_;
-  cluster::Mover mover_;
-  CutCounts cut_counts_;
-  std::unique_ptr<port::Timer> moves_timer_;
+  LocalDirectory local_;
+  DirectoryAccess directory_;
+  DirectoryCheckpoints checkpoints_;
+  CopyKeeper copies_;
+  Adoption adoption_;
+  Appointments appointments_;
+  PartedCopies parted_;
+  PieceVersions versions_;
+  HistoryKeeper histories_;
+  CopyAnswers copy_answers_;
+  FrozenShards frozen_;
   std::unique_ptr<port::Timer> timer_;
   std::uint64_t routed_ = 0;           // version of the directory that the router has
   std::set<model::ShardId> expected_;  // by it, from splits
@@ -157,20 +163,11 @@ class Distribution {
   bool is_followed_recent_ = false;
   bool are_leaderless_keys_replicated_ = false;
   bool reading_ = false;
-  bool is_stopped_ = false;
   std::map<std::string, std::string> cluster_addresses_;
-  cluster::Admin* admin_ = nullptr;
-  // Asked in the first moments of a cluster, before its version is raised.
-  struct Early {
-    std::string what;
-    std::string body;
-    admin::KeyspaceRequests::OnReply on_reply;
-    base::Instant deadline;
-  };
-  std::vector<Early> early_;
+  Admin* admin_ = nullptr;
   base::Instant announce_again_at_;
   base::Instant read_again_at_;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 
-}  // namespace ostraka::node
+}  // namespace ostraka::cluster

@@ -1,0 +1,63 @@
+#include "admin/api/admin_api.h"
+
+#include <cstddef>
+#include <utility>
+
+namespace ostraka::admin {
+namespace {
+
+// A new cluster has raised its version by then.
+constexpr base::Duration kDeferLimit = base::Duration::seconds(3);
+
+}  // namespace
+
+AdminApi::AdminApi(port::Executor& executor, store::Store& store, cluster::ShardAgent& agent,
+                   cluster::ControlPlane& control)
+    : executor_(executor),
+      store_(store),
+      requests_({.executor = executor,
+                 .store = store,
+                 .reports = agent.reports(),
+                 .nodes = agent.node_reports(),
+                 .directory = agent.directory(),
+                 .merger = control.merger(),
+                 .orders = control.orders(),
+                 .controller = control.controller(),
+                 .recovery = control.recovery(),
+                 .rings = control.rings()}),
+      history_requests_({executor, store, agent.router(), agent.directory(), requests_}) {}
+
+void AdminApi::handle(const std::string& what, const std::string& body, OnReply on_reply) {
+  if (store_.find(model::kHomeShard)->cluster_version() >= cluster::kKeyspacesVersion) {
+    history_requests_.handle(what, body, std::move(on_reply));
+  } else {
+    deferred_.push_back({what, body, std::move(on_reply), executor_.now() + kDeferLimit});
+  }
+}
+
+void AdminApi::run_deferred(bool supports_keyspaces) {
+  for (std::size_t i = 0; i < deferred_.size();) {
+    if (!supports_keyspaces && executor_.now() < deferred_[i].deadline) {
+      ++i;
+      continue;
+    }
+    Deferred request = std::move(deferred_[i]);
+    deferred_.erase(deferred_.begin() + static_cast<std::ptrdiff_t>(i));
+    if (supports_keyspaces) {
+      history_requests_.handle(request.what, request.body, std::move(request.on_reply));
+    } else {
+      request.on_reply(base::fail(base::ErrorCode::unsupported,
+                                  "keyspaces need cluster version 2: every node must run a program "
+                                  "that knows it, see --raise-version-after"));
+    }
+  }
+}
+
+void AdminApi::stop() {
+  for (Deferred& request : std::exchange(deferred_, {})) {
+    request.on_reply(base::fail(base::ErrorCode::shutting_down));
+  }
+  requests_.stop();
+}
+
+}  // namespace ostraka::admin

@@ -1,0 +1,47 @@
+// The entry point for requests about keyspaces, shards and nodes that reach the leader of the meta
+// shard. A request that arrives before a new cluster has raised its version is deferred briefly.
+//
+// Threads: one reactor. Ownership: the parts that it is given outlive it.
+#pragma once
+
+#include "admin/api/history_requests.h"
+#include "admin/api/request_dispatcher.h"
+#include "base/time.h"
+#include "cluster/agent/shard_agent.h"
+#include "cluster/controller/control_plane.h"
+#include "port/executor.h"
+#include "store/store.h"
+
+#include <string>
+#include <vector>
+
+namespace ostraka::admin {
+
+class AdminApi {
+ public:
+  AdminApi(port::Executor& executor, store::Store& store, cluster::ShardAgent& agent,
+           cluster::ControlPlane& control);
+
+  // As HistoryRequests::handle().
+  void handle(const std::string& what, const std::string& body, OnReply on_reply);
+  // Runs the deferred requests if the cluster version allows keyspaces. Otherwise fails those whose
+  // deadline has passed.
+  void run_deferred(bool supports_keyspaces);
+  void stop();
+
+ private:
+  struct Deferred {
+    std::string what;
+    std::string body;
+    OnReply on_reply;
+    base::Instant deadline;
+  };
+
+  port::Executor& executor_;
+  store::Store& store_;
+  RequestDispatcher requests_;
+  HistoryRequests history_requests_;
+  std::vector<Deferred> deferred_;
+};
+
+}  // namespace ostraka::admin

@@ -1,0 +1,91 @@
+#include "admin/api/node_requests.h"
+
+#include "admin/views/node_view.h"
+#include "cluster/json_text.h"
+#include "cluster/membership/members.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// What is given replaces what was. False when it is no object of strings.
+bool read_texts(const Json& json, const char* key, std::map<std::string, std::string>& out) {
+  const auto given = json.find(key);
+  if (given == json.end()) {
+    return true;
+  }
+  if (!given->is_object()) {
+    return false;
+  }
+  out.clear();
+  for (const auto& [name, value] : given->items()) {
+    if (name.empty() || !value.is_string()) {
+      return false;
+    }
+    out[name] = value.get<std::string>();
+  }
+  return true;
+}
+
+}  // namespace
+
+// {"name":NODE, "labels":{…}, "draining":BOOL}: what is given replaces what was.
+void NodeRequests::change_node(const std::string& body, cluster::ReadDirectory now,
+                               OnReply on_reply) {
+  const std::string name = name_in(body);
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto member = std::ranges::find(members, name, &model::Member::name);
+  if (name.empty() || member == members.end()) {
+    on_reply(no_such("node", name));
+    return;
+  }
+  model::NodeRecord record;
+  record.id = member->id;
+  if (const auto known = std::ranges::find(now.directory.nodes, member->id, &model::NodeRecord::id);
+      known != now.directory.nodes.end()) {
+    record = *known;
+  }
+  const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+  if (!read_texts(json, "labels", record.labels) ||
+      !read_texts(json, "redis_cluster", record.cluster_addresses)) {
+    on_reply(base::fail(base::ErrorCode::invalid_argument,
+                        "'labels' and 'redis_cluster' must be objects of strings"));
+    return;
+  }
+  if (const auto capacity = cluster::capacity_in(record.labels); !capacity.has_value()) {
+    on_reply(std::unexpected(capacity.error()));
+    return;
+  }
+  if (const auto draining = json.find("draining"); draining != json.end()) {
+    if (!draining->is_boolean()) {
+      on_reply(base::fail(base::ErrorCode::invalid_argument, "'draining' must be true or false"));
+      return;
+    }
+    record.draining = draining->get<bool>();
+  }
+  cluster::DirectoryChange change;
+  change.put(record);
+  const std::string answer = cluster::to_text(
+      Json{{"name", name}, {"labels", record.labels}, {"draining", record.draining}});
+  parts_.directory.change(now, change,
+                          [answer, done = std::move(on_reply)](base::Status status) mutable {
+                            done(status.has_value() ? base::Result<std::string>(answer)
+                                                    : std::unexpected(std::move(status).error()));
+                          });
+}
+
+void NodeRequests::list_nodes(const std::string& /*body*/, cluster::ReadDirectory now,
+                              OnReply on_reply) {
+  Json view = view_of_nodes(parts_.store.members(), now.directory,
+                            parts_.controller.picture_of(now.directory), parts_.nodes);
+  parts_.rings.add_to_nodes(now.directory, view["nodes"]);
+  on_reply(cluster::to_text(view));
+}
+
+}  // namespace ostraka::admin

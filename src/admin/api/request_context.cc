@@ -1,0 +1,107 @@
+#include "admin/api/request_context.h"
+
+#include "cluster/directory/keyspace_definition.h"
+#include "cluster/directory/replication_definition.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace ostraka::admin {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+// With the time for its write, a request ends before the client stops waiting. Else it could take
+// effect behind a later command that was meant to undo it.
+constexpr base::Duration kAttemptsLimit = base::Duration::seconds(5);
+
+}  // namespace
+
+std::string name_in(const std::string& body) {
+  const Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+  const auto at = json.is_object() ? json.find("name") : json.end();
+  return json.is_object() && at != json.end() && at->is_string() ? at->get<std::string>()
+                                                                 : std::string();
+}
+
+std::unexpected<base::Error> no_such(const char* what, const std::string& name) {
+  return base::fail(base::ErrorCode::not_found, fmt::format("no {} is named '{}'", what, name));
+}
+
+// The directory may change between reading and writing: nodes say there where they are, and the
+// controller corrects it.
+void RequestContext::attempt(const Handler& handler, const std::string& body, OnReply on_reply) {
+  attempt_until(parts_.executor.now() + kAttemptsLimit, handler, body, std::move(on_reply));
+}
+
+void RequestContext::attempt_until(base::Instant deadline, const Handler& handler,
+                                   const std::string& body, OnReply on_reply) {
+  auto done = [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
+               reply = std::move(on_reply)](base::Result<std::string> answer) mutable {
+    const bool stale = !answer.has_value() && answer.error().code == base::ErrorCode::stale_epoch;
+    if (stale && !alive.expired() && parts_.executor.now() < deadline) {
+      attempt_until(deadline, handler, body, std::move(reply));
+    } else {
+      reply(std::move(answer));
+    }
+  };
+  parts_.directory.read(
+      [this, alive = std::weak_ptr<bool>(alive_), deadline, handler, body,
+       reply = std::move(done)](base::Result<cluster::ReadDirectory> now) mutable {
+        if (!now.has_value()) {
+          reply(std::unexpected(std::move(now).error()));
+        } else if (alive.expired()) {
+          reply(base::fail(base::ErrorCode::shutting_down));
+        } else if (parts_.executor.now() >= deadline) {
+          reply(base::fail(base::ErrorCode::busy, "the directory is slow or changes too often"));
+        } else {
+          handler(body, *std::move(now), std::move(reply));
+        }
+      });
+}
+
+std::string RequestContext::name_of(model::NodeId node) const {
+  const std::vector<model::Member>& members = parts_.store.members();
+  const auto at = std::ranges::find(members, node, &model::Member::id);
+  return at == members.end() ? fmt::format("node {}", node.value()) : at->name;
+}
+
+// Older members could not read the record.
+base::Status RequestContext::fit_to_version(model::KeyspaceRecord& keyspace, bool is_new) const {
+  const replica::Replica* home = parts_.store.find(model::kHomeShard);
+  OSTRAKA_TRY(cluster::check_served(keyspace.replication, home->cluster_version()));
+  OSTRAKA_TRY(cluster::settle_pipeline_order(keyspace, home->cluster_version(), is_new));
+  if (keyspace.commit_wait_ms != 0 &&
+      home->cluster_version() < model::kClusterVersionTransactions) {
+    return base::fail(base::ErrorCode::unsupported,
+                      "a commit wait needs cluster version 3: every node must run a program that "
+                      "knows it, see --raise-version-after");
+  }
+  return keyspace.reads == model::ReadSpread::near ||
+                 home->cluster_version() >= model::kClusterVersionRecovery
+             ? base::Status()
+             : base::fail(base::ErrorCode::unsupported,
+                          "reads are spread from cluster version 3 on: every node must run a "
+                          "program that knows it, see --raise-version-after");
+}
+
+// Answered when it would outlive this controller, which goes on with it at once.
+void RequestContext::write(const cluster::DirectoryChange& change,
+                           const cluster::ReadDirectory& now, std::string answer,
+                           OnReply on_reply) {
+  parts_.directory.change(now, change,
+                          [this, alive = std::weak_ptr<bool>(alive_), text = std::move(answer),
+                           done = std::move(on_reply)](base::Status status) mutable {
+                            if (!alive.expired()) {
+                              parts_.controller.hurry();
+                            }
+                            done(status.has_value() ? base::Result<std::string>(std::move(text))
+                                                    : std::unexpected(std::move(status).error()));
+                          });
+}
+
+}  // namespace ostraka::admin

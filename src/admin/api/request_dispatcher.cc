@@ -1,0 +1,39 @@
+#include "admin/api/request_dispatcher.h"
+
+#include <functional>
+#include <utility>
+
+namespace ostraka::admin {
+
+RequestDispatcher::RequestDispatcher(const RequestContext::Parts& parts)
+    : context_(parts),
+      keyspaces_(context_),
+      shards_(context_),
+      nodes_(context_),
+      handlers_{
+          {"keyspaces", std::bind_front(&KeyspaceRequests::list_keyspaces, &keyspaces_)},
+          {"shards", std::bind_front(&ShardRequests::list_shards, &shards_)},
+          {"nodes", std::bind_front(&NodeRequests::list_nodes, &nodes_)},
+          {"keyspace/create", std::bind_front(&KeyspaceRequests::create, &keyspaces_)},
+          {"keyspace/drop", std::bind_front(&KeyspaceRequests::drop, &keyspaces_)},
+          {"keyspace/show", std::bind_front(&KeyspaceRequests::show, &keyspaces_)},
+          {"keyspace/alter", std::bind_front(&KeyspaceRequests::alter, &keyspaces_)},
+          {"node/change", std::bind_front(&NodeRequests::change_node, &nodes_)},
+          {"shard/split", std::bind_front(&ShardRequests::split, &shards_)},
+          {"shard/merge", std::bind_front(&ShardRequests::merge, &shards_)},
+          {"shard/move", std::bind_front(&ShardRequests::move, &shards_)},
+          {"shard/transfer", std::bind_front(&ShardRequests::transfer, &shards_)},
+          {"shard/unpin", std::bind_front(&ShardRequests::unpin, &shards_)},
+          {"shard/recover", std::bind_front(&ShardRequests::recover, &shards_)},
+      } {}
+
+void RequestDispatcher::handle(const std::string& what, const std::string& body, OnReply on_reply) {
+  const auto handler = handlers_.find(what);
+  if (handler == handlers_.end()) {
+    on_reply(base::fail(base::ErrorCode::unsupported, "'" + what + "' of a later version"));
+    return;
+  }
+  context_.attempt(handler->second, body, std::move(on_reply));
+}
+
+}  // namespace ostraka::admin

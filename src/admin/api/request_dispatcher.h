@@ -1,0 +1,34 @@
+// Maps the path of an administrative request to its handler.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "admin/api/keyspace_requests.h"
+#include "admin/api/node_requests.h"
+#include "admin/api/request_context.h"
+#include "admin/api/shard_requests.h"
+
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace ostraka::admin {
+
+class RequestDispatcher {
+ public:
+  explicit RequestDispatcher(const RequestContext::Parts& parts);
+
+  // `what` is the HTTP path after "/admin/". `body` and the reply are JSON. Requires that this node
+  // leads the meta shard. Every request gets a reply within the deadline of the directory access.
+  void handle(const std::string& what, const std::string& body, OnReply on_reply);
+  void stop() { keyspaces_.stop(); }
+
+ private:
+  RequestContext context_;
+  KeyspaceRequests keyspaces_;
+  ShardRequests shards_;
+  NodeRequests nodes_;
+  std::map<std::string_view, RequestContext::Handler> handlers_;
+};
+
+}  // namespace ostraka::admin

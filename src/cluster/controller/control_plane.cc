@@ -1,0 +1,113 @@
+#include "cluster/controller/control_plane.h"
+
+#include "cluster/membership/removal_guard.h"
+
+#include <algorithm>
+#include <set>
+#include <string>
+
+namespace ostraka::cluster {
+namespace {
+
+// Short, because the clients of a migrating database wait for the next change of the directory.
+constexpr base::Duration kMigrationPoll = base::Duration::milliseconds(4);
+
+}  // namespace
+
+ControlPlane::ControlPlane(const Parts& parts)
+    : parts_(parts),
+      orders_(parts.executor, parts.store),
+      recovery_({.executor = parts.executor,
+                 .store = parts.store,
+                 .reports = parts.agent.reports(),
+                 .directory = parts.agent.directory(),
+                 .copies = parts.agent.replica_inspection(),
+                 .self = parts.self,
+                 .dead_after = parts.dead_after}),
+      merger_({.executor = parts.executor,
+               .reports = parts.agent.reports(),
+               .log = parts.agent.log(),
+               .merge_after = parts.merge_after}),
+      controller_({.executor = parts.executor,
+                   .store = parts.store,
+                   .transport = parts.transport,
+                   .reports = parts.agent.reports(),
+                   .nodes = parts.agent.node_reports(),
+                   .directory = parts.agent.directory(),
+                   .merger = merger_,
+                   .orders = orders_,
+                   .recovery = recovery_,
+                   .log = parts.agent.log(),
+                   .self = parts.self,
+                   .dead_after = parts.dead_after}),
+      voters_({parts.executor, parts.store, parts.agent.router(), parts.agent.log(), parts.self,
+               parts.dead_after,
+               [this](model::NodeId node) { return controller_.silence_of(node); }}),
+      rings_({parts.executor, parts.store, parts.agent.leaderless(), parts.agent.directory(),
+              controller_, parts.agent.log()}),
+      mover_({.executor = parts.executor,
+              .router = parts.agent.router(),
+              .directory = parts.agent.directory(),
+              .log = parts.agent.log()}),
+      migration_timer_(parts.executor.make_timer([this] { poll_migrations(); })) {}
+
+void ControlPlane::start_controller(Admin& admin) {
+  admin.set_need([this](const model::Member& member, const std::set<model::NodeId>& silent) {
+    const model::Directory& now = directory();
+    const std::string need = removal_objection(member, now, controller_.picture_of(now), silent,
+                                               controller_.silence_of(member.id));
+    return need.empty() && !silent.contains(member.id) ? rings_.need_of(member, now) : need;
+  });
+  recovery_.begin(admin);
+  merger_.begin(admin);
+  controller_.begin(admin);
+}
+
+void ControlPlane::start_voter_management(Admin& admin) {
+  admin.set_voter_policy(voters_);
+  voters_.begin();
+}
+
+void ControlPlane::stop() {
+  migration_timer_->disarm();
+  mover_.stop();
+  is_stopped_ = true;
+  controller_.stop();
+  voters_.stop();
+  recovery_.stop();
+  merger_.stop();
+}
+
+void ControlPlane::on_routed() {
+  if (is_migrating()) {
+    migration_timer_->arm(parts_.executor.now() + kMigrationPoll);
+  }
+}
+
+bool ControlPlane::is_migrating() const {
+  return std::ranges::any_of(directory().keyspaces,
+                             [](const auto& keyspace) { return !keyspace.progress.empty(); });
+}
+
+placement::Overview ControlPlane::overview() const {
+  placement::Picture picture = controller_.picture_of(directory());
+  for (placement::NodePicture& node : picture.nodes) {
+    node.alive = parts_.agent.reports().is_connected(
+        node.id);  // only a controller counts how long one is silent
+  }
+  return placement::overview(picture);
+}
+
+void ControlPlane::poll_migrations() {
+  if (is_stopped_) {
+    return;
+  }
+  replica::Replica* home = parts_.store.find(model::kHomeShard);
+  parts_.agent.refresh_routes();
+  mover_.look(home != nullptr && home->leads());
+  if (is_migrating()) {
+    migration_timer_->arm(parts_.executor.now() + kMigrationPoll);
+  }
+}
+
+}  // namespace ostraka::cluster

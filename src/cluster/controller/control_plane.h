@@ -1,0 +1,74 @@
+// The cluster-wide decisions: placement of replicas, merges, unsafe recovery, the voters of the
+// meta shard, the rings of leaderless keyspaces, and online resharding of databases 0 to 15.
+//
+// Every node has a ControlPlane, but it acts only while the node leads the meta shard. Threads: one
+// reactor. Ownership: the parts that it is given outlive it.
+#pragma once
+
+#include "base/time.h"
+#include "cluster/agent/shard_agent.h"
+#include "cluster/controller/controller.h"
+#include "cluster/controller/merge_coordinator.h"
+#include "cluster/controller/ring_manager.h"
+#include "cluster/controller/shard_orders.h"
+#include "cluster/controller/unsafe_recovery.h"
+#include "cluster/membership/voter_manager.h"
+#include "cluster/migration/migration_manager.h"
+#include "cluster/rpc/admin_service.h"
+#include "placement/overview.h"
+
+#include <memory>
+
+namespace ostraka::cluster {
+
+class ControlPlane {
+ public:
+  struct Parts {
+    port::Executor& executor;
+    store::Store& store;
+    peer::Transport& transport;
+    ShardAgent& agent;
+    model::NodeId self;
+    base::Duration dead_after;
+    base::Duration merge_after;
+  };
+
+  explicit ControlPlane(const Parts& parts);
+
+  // The controller sends its steps to the leaders of shards through `admin`.
+  void start_controller(Admin& admin);
+  void start_voter_management(Admin& admin);
+  void stop();
+
+  // The router has a new shard map. Starts or resumes the migrations that it shows.
+  void on_routed();
+  // Whether the router's shard map shows a migration in progress.
+  [[nodiscard]] bool is_migrating() const;
+  // The health of all shards as this node hears of it. Works on any node.
+  [[nodiscard]] placement::Overview overview() const;
+
+  [[nodiscard]] Controller& controller() { return controller_; }
+  [[nodiscard]] Merger& merger() { return merger_; }
+  [[nodiscard]] ShardOrders& orders() { return orders_; }
+  [[nodiscard]] ShardRecovery& recovery() { return recovery_; }
+  [[nodiscard]] RingKeeper& rings() { return rings_; }
+
+ private:
+  [[nodiscard]] const model::Directory& directory() const {
+    return parts_.agent.router().map().directory();
+  }
+  void poll_migrations();
+
+  Parts parts_;
+  ShardOrders orders_;
+  ShardRecovery recovery_;
+  Merger merger_;
+  Controller controller_;
+  VoterKeeper voters_;
+  RingKeeper rings_;
+  Mover mover_;
+  std::unique_ptr<port::Timer> migration_timer_;
+  bool is_stopped_ = false;
+};
+
+}  // namespace ostraka::cluster

@@ -1,0 +1,27 @@
+// Opens the plain and the TLS listener of a server for clients.
+#pragma once
+
+#include "base/assert.h"
+#include "base/result.h"
+#include "node/environment.h"
+
+#include <string>
+
+namespace ostraka::node {
+
+// An empty address opens no listener. `secure_at` receives the address of the TLS listener.
+template <class Server>
+[[nodiscard]] base::Status listen_for_clients(const Environment& environment, Server& server,
+                                              const std::string& plain, const std::string& secure,
+                                              std::string& secure_at) {
+  if (!plain.empty()) {
+    OSTRAKA_TRY(server.start(plain));
+  }
+  if (!secure.empty()) {
+    OSTRAKA_ASSERT(environment.secure_network != nullptr, "its user asked for TLS");
+    OSTRAKA_ASSIGN(secure_at, server.listen(*environment.secure_network, secure));
+  }
+  return {};
+}
+
+}  // namespace ostraka::node

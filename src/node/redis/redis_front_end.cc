@@ -1,0 +1,212 @@
+#include "node/redis/redis_front_end.h"
+
+#include "cluster/membership/wildcard_address.h"
+#include "gateway/resp/script_runner.h"
+#include "node/client_listeners.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <optional>
+#include <utility>
+
+namespace ostraka::node {
+
+void RedisFrontEnd::attach_to_store(StoreHooks& hooks) {
+  open_scripts();
+  watch_keys();
+  hooks.scripts = scripts_.get();
+  // A script is stopped before the call times out, so that its client learns the reason.
+  hooks.script_time_max = node_.options.redis.call_deadline - base::Duration::seconds(1);
+  hooks.watcher = key_news_.get();
+}
+
+void RedisFrontEnd::open_scripts() {
+  if (node_.environment.interpreter == nullptr) {
+    return;
+  }
+  node_.options.redis.interpreter = node_.environment.interpreter;
+  gateway::resp::Options options = node_.options.redis;
+  options.seed = node_.prng.next();
+  options.channels = &channels_;
+  scripts_ = std::make_unique<gateway::resp::ScriptRunner>(
+      gateway::resp::ScriptRunner::Parts{
+          .executor = node_.environment.executor,
+          .router = [this]() -> router::Router& { return *node_.parts.router(); },
+          .info = info_,
+          .interpreter = *node_.environment.interpreter},
+      std::move(options));
+}
+
+void RedisFrontEnd::watch_keys() {
+  Machinery& parts = node_.parts;
+  const auto database = [&parts](model::KeyspaceId keyspace) -> std::optional<std::uint32_t> {
+    if (model::is_partitioned(keyspace)) {
+      const model::KeyspaceRecord* const record = parts.router()->map().keyspace(keyspace);
+      return record == nullptr ? std::nullopt : std::optional(record->database);
+    }
+    return gateway::resp::database_of(keyspace);
+  };
+  key_news_ = std::make_unique<gateway::resp::KeyNews>(gateway::resp::KeyNews::Parts{
+      .channels = channels_,
+      .tracking = tracking_,
+      .leads =
+          [&parts](model::ShardId shard) {
+            const replica::Replica* const replica = parts.store->find(shard);
+            return replica != nullptr && replica->leads();
+          },
+      .database = database});
+}
+
+void RedisFrontEnd::attach_to_cluster() {
+  port::Executor& executor = node_.environment.executor;
+  peer::Transport& transport = *node_.parts.transport;
+  const auto has_collections = [this] {
+    return info_.cluster_version() >= model::kClusterVersionCollections;
+  };
+  channel_frames_ =
+      std::make_unique<ChannelFrames>(executor, transport, channels_, has_collections);
+  copy_frames_ = std::make_unique<CopyFrames>(executor, transport, tracking_, has_collections,
+                                              node_.prng.next());
+  info_.start_counting();
+}
+
+gateway::resp::Options RedisFrontEnd::server_options() {
+  gateway::resp::Options options = node_.options.redis;
+  options.seed = node_.prng.next();
+  options.channels = &channels_;
+  options.tracking = &tracking_;
+  return options;
+}
+
+base::Status RedisFrontEnd::open() {
+  const Environment& environment = node_.environment;
+  server_ =
+      std::make_unique<gateway::resp::Server>(environment.executor, environment.network,
+                                              node_.parts.agent->router(), server_options(), info_);
+  OSTRAKA_TRY(listen_for_clients(environment, *server_, node_.options.redis_listen,
+                                 node_.options.redis_tls_listen, tls_address_));
+  return open_cluster_addresses();
+}
+
+// What the directory tells the other nodes' clients, when it listens everywhere: the host where its
+// peers reach it.
+std::string RedisFrontEnd::reached_at(const std::string& listens) const {
+  if (!cluster::is_wildcard(listens)) {
+    return listens;
+  }
+  const model::Member* const self = node_.own_entry();
+  const std::string peer = node_.claimed_address().empty() && self != nullptr
+                               ? self->peer_address
+                               : node_.first_address();
+  return fmt::format("{}:{}", peer.substr(0, peer.rfind(':')), split_address(listens).port);
+}
+
+base::Status RedisFrontEnd::open_cluster_addresses() {
+  const Environment& environment = node_.environment;
+  Machinery& parts = node_.parts;
+  std::map<std::string, std::string> reached;
+  for (const auto& [keyspace, listens] : node_.options.redis_cluster) {
+    gateway::resp::Options redis = server_options();
+    const std::map<std::string, std::string>& given = node_.options.advertise_redis_cluster;
+    reached[keyspace] = given.contains(keyspace) ? given.at(keyspace) : reached_at(listens);
+    ClusterAddress& opened = cluster_addresses_.emplace_back();
+    opened.view = std::make_unique<SlotView>(SlotView::Parts{.router = parts.agent->router(),
+                                                             .reports = parts.agent->reports(),
+                                                             .store = *parts.store,
+                                                             .self = node_.identity.node,
+                                                             .keyspace = keyspace,
+                                                             .address = reached[keyspace]});
+    redis.cluster = opened.view.get();
+    opened.server = std::make_unique<gateway::resp::Server>(
+        environment.executor, environment.network, parts.agent->router(), std::move(redis), info_);
+    port::Network* const own = environment.redis_cluster_network;
+    OSTRAKA_TRY(opened.server->listen(own == nullptr ? environment.network : *own, listens));
+  }
+  parts.agent->announce(std::move(reached));
+  return {};
+}
+
+void RedisFrontEnd::drain(base::Instant deadline, std::move_only_function<void()> on_drained) {
+  if (server_ == nullptr) {
+    on_drained();
+    return;
+  }
+  for (const ClusterAddress& address : cluster_addresses_) {
+    address.server->drain(deadline, [] {});
+  }
+  server_->drain(deadline, std::move(on_drained));
+}
+
+void RedisFrontEnd::close() {
+  cluster_addresses_.clear();
+  server_.reset();
+  copy_frames_.reset();
+  channel_frames_.reset();
+  info_.stop_counting();
+}
+
+void RedisFrontEnd::retire() {
+  if (server_ != nullptr) {
+    server_->retire();
+  }
+  for (const ClusterAddress& address : cluster_addresses_) {
+    address.server->retire();
+  }
+}
+
+void RedisFrontEnd::change_password(const std::string& password) {
+  if (server_ != nullptr) {
+    server_->change_password(password);
+  }
+  for (const ClusterAddress& address : cluster_addresses_) {
+    address.server->change_password(password);
+  }
+}
+
+bool RedisFrontEnd::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+  return channel_frames_->on_frame(from, type, body) || copy_frames_->on_frame(from, type, body);
+}
+
+void RedisFrontEnd::on_peer(model::NodeId peer, bool is_connected) {
+  channel_frames_->on_peer(peer, is_connected);
+  copy_frames_->on_peer(peer, is_connected);
+}
+
+void RedisFrontEnd::on_role(model::ShardId shard, bool is_leader) {
+  copy_frames_->on_role(shard, is_leader);
+}
+
+void RedisFrontEnd::on_routed(bool is_migrating) {
+  if (is_migrating) {
+    info_.refresh_sharded_counts();
+  }
+  if (server_ != nullptr) {
+    server_->look_at_databases();
+  }
+}
+
+void RedisFrontEnd::tick() {
+  copy_watch_.look(node_.replica(), node_.now());
+  copy_frames_->look();
+}
+
+void RedisFrontEnd::add_addresses(Addresses& addresses) const {
+  if (server_ != nullptr && !node_.options.redis_listen.empty()) {
+    addresses.redis = server_->address();
+  }
+  addresses.redis_tls = tls_address_;
+}
+
+void RedisFrontEnd::add_facts(admin::NodeFacts& facts) const {
+  if (server_ != nullptr) {
+    facts.redis = &server_->statistics();
+    facts.client_memory = server_->memory().status();
+  }
+}
+
+gateway::ClientMemory* RedisFrontEnd::client_memory() {
+  return server_ == nullptr ? nullptr : &server_->memory();
+}
+
+}  // namespace ostraka::node

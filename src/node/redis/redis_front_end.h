@@ -1,0 +1,72 @@
+// The Redis protocol on a node: the RESP servers, scripts, keyspace notifications, and the frames
+// that carry pub/sub messages and client-side cache invalidations between nodes.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "gateway/resp/key_news.h"
+#include "gateway/resp/server.h"
+#include "node/front_end.h"
+#include "node/internal/channel_frames.h"
+#include "node/internal/copy_frames.h"
+#include "node/internal/copy_watch.h"
+#include "node/internal/node_context.h"
+#include "node/internal/slot_view.h"
+#include "node/redis/redis_server_info.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::node {
+
+class RedisFrontEnd final : public FrontEnd {
+ public:
+  explicit RedisFrontEnd(NodeContext& node) : node_(node), info_(node), copy_watch_(tracking_) {}
+
+  void attach_to_store(StoreHooks& hooks) override;
+  void attach_to_cluster() override;
+  [[nodiscard]] base::Status open() override;
+  void drain(base::Instant deadline, std::move_only_function<void()> on_drained) override;
+  void close() override;
+  void retire() override;
+  void change_password(const std::string& password) override;
+  [[nodiscard]] bool on_frame(model::NodeId from, peer::FrameType type,
+                              base::ByteView body) override;
+  void on_peer(model::NodeId peer, bool is_connected) override;
+  void on_role(model::ShardId shard, bool is_leader) override;
+  void on_routed(bool is_migrating) override;
+  void tick() override;
+  void add_addresses(Addresses& addresses) const override;
+  void add_facts(admin::NodeFacts& facts) const override;
+  [[nodiscard]] gateway::ClientMemory* client_memory() override;
+
+ private:
+  // An address that serves one keyspace to Redis Cluster clients.
+  struct ClusterAddress {
+    std::unique_ptr<SlotView> view;
+    std::unique_ptr<gateway::resp::Server> server;
+  };
+
+  void open_scripts();
+  void watch_keys();
+  [[nodiscard]] gateway::resp::Options server_options();
+  [[nodiscard]] std::string reached_at(const std::string& listens) const;
+  [[nodiscard]] base::Status open_cluster_addresses();
+
+  NodeContext& node_;
+  RedisServerInfo info_;
+  gateway::resp::Channels channels_;
+  gateway::resp::Tracking tracking_;
+  CopyWatch copy_watch_;
+  std::unique_ptr<port::ScriptRunner> scripts_;  // null: the node has no interpreter
+  std::unique_ptr<gateway::resp::KeyNews> key_news_;
+  std::unique_ptr<ChannelFrames> channel_frames_;
+  std::unique_ptr<CopyFrames> copy_frames_;
+  std::unique_ptr<gateway::resp::Server> server_;  // null before open()
+  std::vector<ClusterAddress> cluster_addresses_;
+  std::string tls_address_;  // empty: no TLS listener
+};
+
+}  // namespace ostraka::node

@@ -1,0 +1,160 @@
+#include "node/redis/redis_server_info.h"
+
+#include "admin/status/node_status.h"
+#include "base/hash.h"
+#include "cluster/membership/members.h"
+#include "node/internal/home_dump.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+std::string hexadecimal(std::uint64_t a, std::uint64_t b) {
+  return fmt::format("{:016x}{:016x}{:08x}", a, b, static_cast<std::uint32_t>(a ^ b));
+}
+
+}  // namespace
+
+void RedisServerInfo::start_counting() {
+  std::vector<kv::CountedKeys> databases;
+  databases.reserve(gateway::resp::kDatabases);
+  for (std::uint32_t i = 0; i < gateway::resp::kDatabases; ++i) {
+    databases.push_back({.keyspace = gateway::resp::keyspace_of(i)});
+  }
+  const auto home = [this]() -> kv::StateMachine* {
+    replica::Replica* const replica = node_.replica();
+    return replica == nullptr ? nullptr : &replica->state_machine();
+  };
+  port::Executor& executor = node_.environment.executor;
+  keys_ = std::make_unique<kv::KeyCounter>(executor, std::move(databases), home);
+  script_counts_ =
+      std::make_unique<kv::KeyCounter>(executor, gateway::resp::keys_of_scripts(), home);
+  cut_counts_ = std::make_unique<CutCounts>(executor, *node_.parts.router());
+}
+
+void RedisServerInfo::stop_counting() {
+  script_counts_.reset();
+  keys_.reset();
+  cut_counts_.reset();
+}
+
+gateway::resp::ServerFacts RedisServerInfo::facts() {
+  const ProcessUsage usage = node_.environment.process.sample();
+  replica::Replica* replica = node_.replica();
+  gateway::resp::ServerFacts facts;
+  facts.version = node_.options.version;
+  facts.node_name = node_.origin.name;
+  facts.run_id = hexadecimal(node_.identity.incarnation.value(), node_.options.seed);
+  if (replica != nullptr) {
+    facts.role = admin::role_text(replica->status());
+    facts.leader_name = node_.parts.admin->name_of(replica->leader());
+    const model::Configuration& now = replica->protocol().configuration();
+    facts.nodes = static_cast<std::uint32_t>(cluster::all_members(now).size());
+    facts.expired_keys = expired_keys();
+    facts.acknowledging_replicas = static_cast<std::uint32_t>(now.voters.size() / 2);
+  }
+  facts.executable = node_.options.executable;
+  facts.config_file = node_.options.config_file;
+  facts.process_id = usage.process_id;
+  facts.uptime_seconds =
+      static_cast<std::uint64_t>((node_.now() - node_.started_at).as_milliseconds() / 1000);
+  facts.memory_bytes = usage.resident_bytes;
+  facts.memory_peak_bytes = usage.peak_bytes;
+  facts.machine_memory_bytes = usage.machine_bytes;
+  facts.cpu_user_seconds = usage.cpu_user_seconds;
+  facts.cpu_system_seconds = usage.cpu_system_seconds;
+  facts.reactor_user_seconds = usage.reactor_user_seconds;
+  facts.reactor_system_seconds = usage.reactor_system_seconds;
+  return facts;
+}
+
+std::uint64_t RedisServerInfo::expired_keys() const {
+  std::uint64_t sum = node_.closed_copies.expired_keys;
+  for (const model::ShardId shard : node_.parts.store->shards()) {
+    sum += node_.parts.store->find(shard)->state_machine().expired_keys();
+  }
+  return sum;
+}
+
+model::ClusterVersion RedisServerInfo::cluster_version() {
+  const replica::Replica* const home = node_.replica();
+  const model::ClusterVersion now =
+      home == nullptr ? model::ClusterVersion() : home->cluster_version();
+  // Its first leader raises it before any command.
+  return node_.parts.version == nullptr ? now : std::max(now, node_.parts.version->foreseen());
+}
+
+bool RedisServerInfo::is_catching_up() {
+  replica::Replica* const home = node_.replica();
+  if (has_caught_up_ || home == nullptr) {
+    return false;
+  }
+  if (end_at_start_.is_none()) {
+    end_at_start_ = home->protocol().status().last_index;
+  }
+  // A joining node knows the leader while its log is still empty. It has caught up when it has
+  // applied its own admission.
+  const std::shared_ptr<const model::Configuration> applied = home->state_machine().configuration();
+  const bool is_admitted = applied == nullptr
+                               ? !home->applied().is_none()
+                               : std::ranges::count(cluster::all_members(*applied),
+                                                    node_.identity.node, &model::Member::id) > 0;
+  has_caught_up_ = !home->leader().is_none() && home->applied() >= end_at_start_ && is_admitted;
+  return !has_caught_up_;
+}
+
+// Hashed: they go into cookies.
+gateway::resp::ProcessNames RedisServerInfo::process_names() {
+  // A cluster that is made anew under the old names and addresses has the old identifier, but other
+  // disks. Nodes that differ about the first voter's only take each other's tokens as lost.
+  const std::vector<model::Member>& voters = node_.members().voters;
+  const model::Incarnation disk = voters.empty() || voters.front().incarnation.is_none()
+                                      ? node_.identity.incarnation
+                                      : voters.front().incarnation;
+  return {
+      .cluster = base::hash64("cluster", node_.identity.cluster.value() ^ disk.value()),
+      .process = base::hash64("process", node_.options.seed ^ node_.identity.incarnation.value())};
+}
+
+std::optional<model::Replication> RedisServerInfo::replication_of(model::KeyspaceId keyspace) {
+  if (!model::is_partitioned(keyspace)) {
+    return model::Replication();
+  }
+  const model::KeyspaceRecord* const record = node_.parts.router()->map().keyspace(keyspace);
+  return record == nullptr ? std::nullopt : std::optional(record->replication);
+}
+
+bool RedisServerInfo::kill_scripts() {
+  bool any = node_.parts.router()->kill_scripts();
+  for (const model::ShardId shard : node_.parts.store->shards()) {
+    replica::Replica* const replica = node_.parts.store->find(shard);
+    any = (replica != nullptr && replica->kill_script()) || any;
+  }
+  return any;
+}
+
+std::vector<gateway::resp::DatabaseFacts> RedisServerInfo::databases() {
+  std::vector<gateway::resp::DatabaseFacts> out;
+  for (const kv::KeyCount& count : keys_->counts()) {
+    out.push_back(
+        {.keys = count.keys, .expiring = count.expiring, .mean_ttl_ms = count.mean_remaining_ms()});
+  }
+  cut_counts_->fill_in(out);
+  return out;
+}
+
+gateway::resp::ScriptFacts RedisServerInfo::scripts() {
+  const std::vector<kv::KeyCount> counts = script_counts_->counts();
+  return {.loaded = counts[0].keys, .functions = counts[1].keys, .libraries = counts[2].keys};
+}
+
+base::Result<std::unique_ptr<gateway::resp::DumpRequest>> RedisServerInfo::ask_for_dump() {
+  return ask_for_home_dump(node_);
+}
+
+}  // namespace ostraka::node

@@ -1,0 +1,60 @@
+// What the Redis gateway asks of its node: the facts for INFO, replica counts for WAIT, script
+// control and RDB dumps.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "gateway/resp/server_info.h"
+#include "kv/key_count.h"
+#include "node/internal/cut_counts.h"
+#include "node/internal/node_context.h"
+#include "node/internal/written_shards.h"
+#include "node/redis/log_progress_queries.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+namespace ostraka::node {
+
+class RedisServerInfo final : public gateway::resp::ServerInfo {
+ public:
+  explicit RedisServerInfo(NodeContext& node) : node_(node) {}
+
+  // Keys and scripts are counted in the background. The router must exist between these two calls.
+  void start_counting();
+  void stop_counting();
+  void refresh_sharded_counts() { cut_counts_->refresh(); }
+
+  // gateway::resp::ServerInfo
+  [[nodiscard]] gateway::resp::ServerFacts facts() override;
+  [[nodiscard]] model::ClusterVersion cluster_version() override;
+  [[nodiscard]] bool is_catching_up() override;
+  [[nodiscard]] gateway::resp::ProcessNames process_names() override;
+  [[nodiscard]] std::string_view consensus_engine() override { return node_.engine->name; }
+  [[nodiscard]] std::optional<model::Replication> replication_of(
+      model::KeyspaceId keyspace) override;
+  [[nodiscard]] std::unique_ptr<gateway::resp::WriteTracker> track_writes() override {
+    return track_written_shards(node_, log_progress_);
+  }
+  bool kill_scripts() override;
+  [[nodiscard]] std::vector<gateway::resp::DatabaseFacts> databases() override;
+  [[nodiscard]] gateway::resp::ScriptFacts scripts() override;
+  [[nodiscard]] base::Result<std::unique_ptr<gateway::resp::DumpRequest>> ask_for_dump() override;
+
+ private:
+  [[nodiscard]] std::uint64_t expired_keys() const;
+
+  NodeContext& node_;
+  std::unique_ptr<kv::KeyCounter> keys_;
+  std::unique_ptr<kv::KeyCounter> script_counts_;
+  std::unique_ptr<CutCounts> cut_counts_;
+  LogProgressQueries log_progress_{node_};
+  // Of the home shard's log when somebody first asked; what stands there may raise the version.
+  model::LogIndex end_at_start_;
+  bool has_caught_up_ = false;
+};
+
+}  // namespace ostraka::node
