@@ -68,7 +68,7 @@ base::Status Replica::merge(const codec::ShardMerge& step) {
   return impl_->intake().add_entry(codec::EntryType::merge_shards, {}, body);
 }
 
-void Replica::read(Read& read) { impl_->read(read); }
+void Replica::read(Read& read) { impl_->read_dispatcher().read(read); }
 
 void Replica::cancel_read(Read& read) {
   if (!impl_->reads().cancel(read)) {
@@ -102,11 +102,11 @@ void Replica::on_message(protocol::Message& message, std::span<const base::Buffe
 }
 
 void Replica::on_read_index_request(model::NodeId from, base::ByteView body) {
-  impl_->on_read_index_request(from, body);
+  impl_->read_dispatcher().on_request(from, body);
 }
 
 void Replica::on_read_index_reply(model::NodeId from, base::ByteView body) {
-  impl_->on_read_index_reply(from, body);
+  impl_->read_dispatcher().on_reply(from, body);
 }
 
 void Replica::on_peer_unreachable(model::NodeId peer) {
@@ -125,7 +125,7 @@ void Replica::snapshot_received(model::NodeId from, model::Term leader_term,
 }
 
 void Replica::snapshot_installed(const protocol::SnapshotMeta& meta) {
-  impl_->snapshot_installed(meta);
+  impl_->snapshots().on_state_replaced(meta);
 }
 
 void Replica::compact_log(model::LogIndex upto) { impl_->compact_log(upto); }
@@ -138,15 +138,17 @@ bool Replica::reload_state() { return impl_->reload_state(); }
 
 void Replica::pause_apply() { impl_->pause_apply(); }
 
-void Replica::set_space(Space space) { impl_->set_space(space); }
+void Replica::set_space(Space space) { impl_->health().set_space(space); }
 
-void Replica::set_damaged(bool damaged) { impl_->set_damaged(damaged); }
+void Replica::set_damaged(bool damaged) { impl_->health().set_damaged(damaged); }
 
 void Replica::set_diverged(bool diverged) { impl_->set_diverged(diverged); }
 
 void Replica::set_write_stalled(bool stalled) { impl_->set_write_stalled(stalled); }
 
-bool Replica::is_woken_by(model::NodeId node) const { return impl_->is_woken_by(node); }
+bool Replica::is_woken_by(model::NodeId node) const {
+  return impl_->quiescence().is_woken_by(node);
+}
 
 void Replica::wake() { impl_->wake({}); }
 

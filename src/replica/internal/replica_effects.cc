@@ -1,14 +1,31 @@
-// How each effect is carried out.
+// How the protocol's effects are carried out, and what follows when a write is durable or an entry
+// is applied.
 #include "base/assert.h"
 #include "codec/configuration.h"
-#include "replica/internal/common_turn.h"
 #include "replica/internal/replica_impl.h"
+#include "replica/membership_target.h"
 
 #include <algorithm>
 #include <string>
+#include <tuple>
 #include <utility>
 
 namespace ostraka::replica {
+namespace {
+
+bool is_member(const model::Configuration& configuration, model::NodeId node) {
+  for (const auto* members :
+       {&configuration.voters, &configuration.voters_outgoing, &configuration.learners}) {
+    for (const model::Member& member : *members) {
+      if (member.id == node) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+}  // namespace
 
 // The order: what is appended is in the cache before messages look for it; messages leave before
 // anything that may take long; listeners come last.
@@ -27,7 +44,7 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   const bool role_changed = effects.role_change.has_value();
   const bool led = leads();
   if (role_changed) {
-    role_ = *effects.role_change;
+    state_.role = *effects.role_change;
   }
   note_proposals(effects);
   if (effects.append.present) {
@@ -39,14 +56,14 @@ void Replica::Impl::execute(protocol::Effects& effects) {
   for (const protocol::DelayedMessage& delayed : effects.send_after_durable) {
     outbox_.hold(delayed);
   }
-  arm_timers(effects.timers);
-  if (effects.apply_upto > durability_.apply_upto) {
-    durability_.apply_upto = effects.apply_upto;
+  timers_.arm(effects.timers);
+  if (effects.apply_upto > apply_upto_) {
+    apply_upto_ = effects.apply_upto;
     cache_.pin_from(effects.apply_upto.next());
     apply_loop_.advance(effects.apply_upto);
   }
   answer_requests(effects);
-  handle_snapshots(effects);
+  snapshots_.execute(effects);
   if (effects.configuration != nullptr) {
     parts_.host.on_members(parts_.shard);
   }
@@ -57,7 +74,7 @@ void Replica::Impl::execute(protocol::Effects& effects) {
     if (led) {
       intake_.end_leadership(base::ErrorCode::not_leader);
     }
-    change_role(role_);
+    change_role(state_.role);
   }
 }
 
@@ -73,12 +90,11 @@ void Replica::Impl::append(protocol::Append& append) {
   port::LogWrite write;
   write.truncate_from = append.truncate_from;
   if (append.truncate_from.has_value()) {
-    OSTRAKA_ASSERT(*append.truncate_from > durability_.apply_upto,
-                   "nothing committed is ever cut off");
+    OSTRAKA_ASSERT(*append.truncate_from > apply_upto_, "nothing committed is ever cut off");
   }
   write.entries.reserve(append.entries.size());
   for (const protocol::EntryMeta& meta : append.entries) {
-    OSTRAKA_ASSERT(meta.index > durability_.apply_upto, "nothing committed is overwritten");
+    OSTRAKA_ASSERT(meta.index > apply_upto_, "nothing committed is overwritten");
     port::LogEntry& entry = write.entries.emplace_back();
     entry.meta = meta;
     entry.payload = payload_for(meta, append);
@@ -92,15 +108,7 @@ void Replica::Impl::append(protocol::Append& append) {
   for (const port::LogEntry& entry : write.entries) {
     cache_.put(entry);
   }
-  if (append.hard_state.has_value()) {
-    durability_.hard_state = *append.hard_state;
-    write.hard_state = append.hard_state;
-  }
-  PendingAppend& pending = new_append(AppendKind::of_protocol);
-  pending.token = append.token;
-  pending.term = append.term;
-  pending.index = append.index;
-  parts_.log.append(parts_.shard, pending.cookie, std::move(write));
+  log_writer_.append(append, std::move(write));
 }
 
 base::Buffer Replica::Impl::payload_for(const protocol::EntryMeta& meta,
@@ -143,32 +151,6 @@ const base::Buffer* Replica::Impl::received_payload(const protocol::EntryMeta& m
   return &payloads[static_cast<std::size_t>(found - message->entries.begin())];
 }
 
-void Replica::Impl::arm_timers(const std::vector<protocol::TimerRequest>& requests) {
-  for (const protocol::TimerRequest& request : requests) {
-    const std::size_t id = request.id.value();
-    if (housekeeping_.timers.size() <= id) {
-      housekeeping_.timers.resize(id + 1);
-    }
-    ProtocolTimer& place = housekeeping_.timers[id];
-    if (place.timer == nullptr) {
-      place.timer = parts_.executor.make_timer([this, timer_id = request.id] {
-        housekeeping_.timers[timer_id.value()].deadline = base::Instant::never();
-        feed(protocol::TimerFired{timer_id});
-      });
-    }
-    place.deadline = request.deadline;
-    if (flags_.asleep) {
-      continue;  // armed by wake()
-    }
-    if (request.deadline == base::Instant::never()) {
-      place.timer->disarm();
-    } else {
-      const base::Instant due = protocol_clock_.when(request.deadline);
-      place.timer->arm(options_.sleep_after ? common_turn(housekeeping_.last_now, due) : due);
-    }
-  }
-}
-
 void Replica::Impl::answer_requests(const protocol::Effects& effects) {
   for (const protocol::ReadReady& ready : effects.reads) {
     reads_.on_barrier_ready(ready.id, ready.index);
@@ -194,23 +176,6 @@ void Replica::Impl::answer(protocol::RequestId id, base::Status status) {
   }
 }
 
-void Replica::Impl::handle_snapshots(const protocol::Effects& effects) {
-  for (const protocol::SendSnapshot& request : effects.send_snapshot) {
-    parts_.host.on_send_snapshot(parts_.shard, request);
-  }
-  if (effects.install_snapshot.has_value()) {
-    // Equal when a replayed split has given its first state to a replica that began empty.
-    OSTRAKA_ASSERT(effects.install_snapshot->index >= parts_.state_machine->applied(),
-                   "a snapshot never takes the state back");
-    flags_.installing = true;
-    apply_loop_.pause();
-    parts_.host.on_install_snapshot(parts_.shard, *effects.install_snapshot);
-  }
-  if (effects.discard_snapshot) {
-    parts_.host.on_discard_snapshot(parts_.shard);
-  }
-}
-
 void Replica::Impl::change_role(const protocol::RoleChange& change) {
   if (leads()) {
     work_.on_leadership();
@@ -219,15 +184,87 @@ void Replica::Impl::change_role(const protocol::RoleChange& change) {
   if (!leads()) {
     reads_.end_leadership();
   }
-  health_.role_since = parts_.executor.now();
-  if (!health_.told.fit()) {
-    look_soon();
-  }
+  health_.on_role_change();
   parts_.host.on_role(parts_.shard, change);
   // A new leader is announced when it takes commands (on_clock_ready).
   if (housekeeping_.sessions != nullptr && !leads()) {
     housekeeping_.sessions->on_leadership(parts_.shard, false, leader());
   }
+}
+
+void Replica::Impl::on_durable(std::uint64_t cookie) {
+  while (log_writer_.has_durable(cookie)) {
+    const LogWriter::PendingWrite done = log_writer_.oldest();
+    log_writer_.pop();
+    health_.on_write_durable(done.begun);
+    if (done.kind == LogWriter::Kind::snapshot_reset) {
+      finish_reset();
+    } else if (done.kind == LogWriter::Kind::of_protocol && state_.is_running()) {
+      outbox_.release(done.token);
+      feed(protocol::Durable{done.token, done.term, done.index});
+    }
+  }
+}
+
+void Replica::Impl::on_result(model::SessionId session, model::Serial serial,
+                              const base::Result<base::ByteView>& results) {
+  if (housekeeping_.sessions != nullptr) {
+    housekeeping_.sessions->on_result(parts_.shard, session, serial, results);
+  }
+}
+
+void Replica::Impl::on_awaited(const std::vector<std::uint64_t>& keys) {
+  if (housekeeping_.sessions != nullptr) {
+    housekeeping_.sessions->on_awaited(parts_.shard, keys);
+  }
+}
+
+void Replica::Impl::on_state_hash(model::LogIndex index, std::uint64_t hash) {
+  parts_.host.on_state_hash(parts_.shard, index, hash);
+}
+
+// The copy here of the other shard may have left its group before that was frozen. Then only a
+// snapshot of this one helps, which a leader gets from nobody: it would answer no read for ever.
+base::Status Replica::Impl::prepare_absorb(model::ShardId right, model::LogIndex frozen_at) {
+  base::Status ready = parts_.host.prepare_absorb(parts_.shard, right, frozen_at);
+  if (!ready.has_value()) {
+    health_.on_merge_source_missing();
+  }
+  return ready;
+}
+
+void Replica::Impl::on_applied(model::LogIndex index) {
+  intake_.on_applied(index);
+  // Also while leading: a former leader's last entries may be applied after the change.
+  if (const base::WallTime log_time = parts_.state_machine->log_time(); clock_.is_news(log_time)) {
+    clock_.observe(log_time, parts_.executor.now());
+  }
+  cache_.trim(index, leads() ? options_.log_cache_bytes : options_.log_cache_idle_bytes);
+  if (index > housekeeping_.told_applied) {
+    housekeeping_.told_applied = index;
+    feed(protocol::Applied{index});
+  }
+  reads_.on_progress();
+  stale_reads_.on_progress();
+  const std::shared_ptr<const model::Configuration> now = parts_.state_machine->configuration();
+  if (now != housekeeping_.applied_configuration) {
+    housekeeping_.applied_configuration = now;
+    parts_.host.on_members(parts_.shard);  // those before it are over
+    // A node that joins applies the memberships of before its admission, too.
+    if (now != nullptr && !is_member(*now, parts_.self) && parts_.self < next_node_id(*now)) {
+      parts_.host.on_removed(parts_.shard);
+    }
+  }
+}
+
+void Replica::Impl::on_apply_failed(const base::Error& error) { fail(error); }
+
+void Replica::Impl::on_apply_suspended(const base::Error&) { health_.set_engine_full(true); }
+
+bool Replica::Impl::on_apply_damaged(const base::Error& error) {
+  parts_.host.on_apply_undone(parts_.shard);
+  std::ignore = on_damage(error);
+  return health_.has_other_voters();
 }
 
 }  // namespace ostraka::replica

@@ -7,7 +7,6 @@
 #include "model/shard.h"
 #include "replica/founding.h"
 #include "replica/internal/appointed_commands.h"
-#include "replica/membership_target.h"
 #include "replica/node_promises.h"
 
 #include <algorithm>
@@ -19,18 +18,6 @@ namespace {
 
 // Events that wait while the log is reset; beyond, messages are dropped.
 constexpr std::size_t kQueueMax = 4096;
-
-bool is_member(const model::Configuration& configuration, model::NodeId node) {
-  for (const auto* members :
-       {&configuration.voters, &configuration.voters_outgoing, &configuration.learners}) {
-    for (const model::Member& member : *members) {
-      if (member.id == node) {
-        return true;
-      }
-    }
-  }
-  return false;
-}
 
 }  // namespace
 
@@ -54,16 +41,46 @@ Replica::Impl::Impl(Parts parts, const Options& options)
       stale_reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.state_machine,
                     reads_, options_}),
       work_({parts_.shard, parts_.self, parts_.executor, *this, parts_.peers, *parts_.protocol,
-             *parts_.state_machine, intake_, clock_, peer_clocks_, parts_.fence, options_}) {
+             *parts_.state_machine, intake_, clock_, peer_clocks_, parts_.fence, options_}),
+      timers_({parts_.executor, *this, time_, protocol_clock_, options_}),
+      log_writer_({parts_.shard, parts_.log, *parts_.protocol, time_, health_}, parts_.hard_state),
+      snapshots_({parts_.shard, parts_.host, *parts_.protocol, *parts_.state_machine, cache_,
+                  log_writer_, apply_loop_}),
+      health_({parts_.shard, parts_.self, parts_.executor, *this, parts_.host, state_, time_,
+               *parts_.protocol, *parts_.state_machine, log_writer_, snapshots_, apply_loop_,
+               reads_, work_, counters_, options_}),
+      quiescence_({parts_.shard,
+                   parts_.self,
+                   parts_.executor,
+                   *this,
+                   *this,
+                   parts_.host,
+                   parts_.peers,
+                   state_,
+                   *parts_.protocol,
+                   *parts_.state_machine,
+                   clock_,
+                   protocol_clock_,
+                   clock_watch_,
+                   peer_clocks_,
+                   timers_,
+                   work_,
+                   parts_.awake,
+                   parts_.promises,
+                   parts_.leases,
+                   counters_,
+                   options_}),
+      read_dispatcher_({parts_.shard, parts_.executor, parts_.peers, state_, health_, quiescence_,
+                        apply_loop_, intake_, reads_, stale_reads_, work_, peer_clocks_,
+                        parts_.fence, parts_.promises, parts_.leases}) {
   if (parts_.shard == model::kHomeShard) {
     options_.sleep_after.reset();  // all nodes look into it all the time
   }
   if (!model::descriptor_of(parts_.shard).can_quiesce) {
     options_.sleep_after.reset();  // the leases of nodes stand on majorities
   }
-  durability_.hard_state = parts_.hard_state;
-  durability_.apply_upto = parts_.state_machine->applied();
-  cache_.pin_from(durability_.apply_upto.next());
+  apply_upto_ = parts_.state_machine->applied();
+  cache_.pin_from(apply_upto_.next());
   for (port::LogEntry& entry : parts_.recovered_entries) {
     cache_.put(std::move(entry));
   }
@@ -72,63 +89,41 @@ Replica::Impl::Impl(Parts parts, const Options& options)
   housekeeping_.applied_configuration = parts_.state_machine->configuration();
 }
 
-Replica::Impl::~Impl() { count_awake(false); }
+Replica::Impl::~Impl() { quiescence_.count_awake(false); }
 
 void Replica::Impl::start() {
-  OSTRAKA_ASSERT(!flags_.started, "started once");
-  flags_.started = true;
+  OSTRAKA_ASSERT(!started_, "started once");
+  started_ = true;
   parts_.log.attach(parts_.shard, *this);
   // The engine may lose what was applied before this start, and the protocol does not report those
   // entries again. A new shard's first entries are replayed only once its log holds them.
   if (!parts_.first_write.has_value()) {
-    apply_loop_.advance(durability_.apply_upto);
+    apply_loop_.advance(apply_upto_);
   }
-  housekeeping_.disk_full_timer = parts_.executor.make_timer([this] { hand_over_full(); });
-  health_.timer = parts_.executor.make_timer([this] { look_at_log(); });
-  housekeeping_.last_now = parts_.executor.now();
+  health_.start();
+  time_.start(parts_.executor.now());
   write_first();
-  count_awake(true);
+  quiescence_.count_awake(true);
   work_.start();
   feed(protocol::Started{});
-  begin_asleep();
+  if (parts_.begins_asleep && queue_.empty() && log_writer_.idle()) {
+    quiescence_.begin_quiesced();
+  }
 }
 
 // Nobody waits for these to be durable: what the protocol appends comes behind them, and a restart
 // before that writes the same again.
 void Replica::Impl::write_first() {
   if (parts_.reset_log.has_value()) {
-    reset_log(*parts_.reset_log, AppendKind::of_start);
+    log_writer_.reset(*parts_.reset_log, LogWriter::Kind::unawaited);
   }
   if (parts_.first_write.has_value()) {
     for (const port::LogEntry& entry : parts_.first_write->entries) {
       cache_.put(entry);
     }
-    parts_.log.append(parts_.shard, new_append(AppendKind::of_start).cookie,
-                      *std::move(parts_.first_write));
+    log_writer_.append_unawaited(*std::move(parts_.first_write));
     parts_.first_write.reset();
   }
-}
-
-// The log starts behind `start`. Of a slot engine what lies behind it stays: the node has accepted
-// it, and a leader may have counted that. Dropped, a chosen value could be missing in the quorum
-// that the next leader asks.
-void Replica::Impl::reset_log(const LogPosition& start, AppendKind kind) {
-  const std::uint64_t cookie = new_append(kind).cookie;
-  if (parts_.protocol->keeps_slots() && !planted(base::PlantedBug::replica_install_resets_slots)) {
-    parts_.log.start_behind(parts_.shard, cookie, start.index, start.term);
-  } else {
-    parts_.log.reset(parts_.shard, cookie, start.index, start.term, durability_.hard_state);
-  }
-}
-
-Replica::Impl::PendingAppend& Replica::Impl::new_append(AppendKind kind) {
-  PendingAppend& pending = durability_.appends.push();
-  pending = {};
-  pending.kind = kind;
-  pending.cookie = ++durability_.cookie;
-  pending.begun = housekeeping_.last_now;
-  watch_log();
-  return pending;
 }
 
 void Replica::Impl::set_sessions(SessionListener* sessions) {
@@ -137,23 +132,22 @@ void Replica::Impl::set_sessions(SessionListener* sessions) {
 }
 
 void Replica::Impl::stop() {
-  if (flags_.stopped) {
+  if (state_.stopped) {
     return;
   }
-  if (leads() && !flags_.asleep) {
+  if (leads() && !asleep()) {
     feed(protocol::StepDown{});
   }
-  flags_.stopped = true;
+  state_.stopped = true;
   if (parts_.promises != nullptr) {
     parts_.promises->leave(parts_.shard);
   }
-  count_awake(false);
+  quiescence_.count_awake(false);
   work_.stop();
   apply_loop_.stop();  // its host has forgotten it, and could not follow a split or merge
-  sleep_.timer.reset();
-  housekeeping_.timers.clear();
-  housekeeping_.disk_full_timer.reset();
-  health_.timer.reset();
+  quiescence_.stop();
+  timers_.clear();
+  health_.stop();
   intake_.end_leadership(base::ErrorCode::shutting_down);
   stale_reads_.fail_all(base::ErrorCode::shutting_down);
   reads_.fail_all(base::ErrorCode::shutting_down);
@@ -162,8 +156,36 @@ void Replica::Impl::stop() {
   }
 }
 
+// Removals are taken inside the reserve, as long as this disk has one: the followers may be out of
+// it, and then the entry waits. A session is needed for them, too.
+base::Status Replica::Impl::check_writable(std::span<const base::ByteView> commands,
+                                           bool into_reserve) {
+  base::ErrorCode code{};
+  if (asleep() && (leads() || leader().is_none())) {
+    wake({});
+  }
+  if (state_.stopped) {
+    code = base::ErrorCode::shutting_down;
+  } else if (state_.error.has_value()) {
+    code = state_.error->code;
+  } else if (!leads()) {
+    code = leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
+  } else if (!work_.is_ready() || apply_loop_.held()) {
+    code = base::ErrorCode::no_leader;  // a moment later there is one
+  } else if ((disk_full() || work_.is_quorum_full()) &&
+             !(into_reserve && health_.fits_reserve(commands))) {
+    code = base::ErrorCode::disk_full;
+  } else if (write_stalled_) {
+    code = base::ErrorCode::busy;
+  } else {
+    return {};
+  }
+  ++counters_.refused;
+  return base::fail(code, "write to the shard");
+}
+
 void Replica::Impl::request(protocol::EventBody body, protocol::RequestId id, OnDone on_done) {
-  if (flags_.stopped || error_.has_value()) {
+  if (!state_.is_running()) {
     on_done(base::fail(base::ErrorCode::shutting_down, "the replica is stopped"));
     return;
   }
@@ -172,7 +194,7 @@ void Replica::Impl::request(protocol::EventBody body, protocol::RequestId id, On
 }
 
 void Replica::Impl::receive(protocol::Message& message, std::span<const base::Buffer> payloads) {
-  if (flags_.stopped || error_.has_value()) {
+  if (!state_.is_running()) {
     return;
   }
   // An entry would get the payload of another.
@@ -199,8 +221,9 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
     // fast it would end early, and two nodes could read by a lease at once.
     message.stamp = {};
   }
-  if (flags_.asleep) {
-    if (is_before_answer(message.from)) {  // else the last heartbeat's answer would end each sleep
+  if (asleep()) {
+    if (quiescence_.awaits_answer_from(
+            message.from)) {  // else the last heartbeat's answer would end each sleep
       ++counters_.messages_dropped;
       return;
     }
@@ -208,9 +231,9 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
   }
   if (!must_wait()) {
     received_.emplace(&message, payloads);
-    flags_.stepping = true;
+    stepping_ = true;
     step(protocol::Received{&message});
-    flags_.stepping = false;
+    stepping_ = false;
     drain();
     return;
   }
@@ -225,27 +248,14 @@ void Replica::Impl::receive(protocol::Message& message, std::span<const base::Bu
   queued.body = protocol::Received{&queued.owned->message};
 }
 
-void Replica::Impl::snapshot_installed(const protocol::SnapshotMeta& meta) {
-  OSTRAKA_ASSERT(flags_.installing, "only after on_install_snapshot");
-  OSTRAKA_ASSERT(parts_.state_machine->applied() == meta.index, "the state was reloaded");
-  flags_.resetting_log = true;
-  durability_.installing = meta;
-  // As the log, or an entry that the snapshot has replaced would be applied from memory.
-  if (parts_.protocol->keeps_slots()) {
-    cache_.drop_upto(meta.index);
-  } else {
-    cache_.clear();
-  }
-  reset_log({meta.index, meta.term}, AppendKind::reset);
-}
-
 void Replica::Impl::compact_log(model::LogIndex upto) {
   // What is applied here may be missing at a quorum still, and whoever leads next may need it.
   upto = std::min(upto, parts_.protocol->trim_limit());
   const model::Term term = parts_.protocol->term_at(upto);
   // A log that began without a term, or before a snapshot that is being installed, would not fit
   // the state at the next start.
-  if (upto.is_none() || term.is_none() || flags_.resetting_log || error_.has_value()) {
+  if (upto.is_none() || term.is_none() || snapshots_.is_resetting_log() ||
+      state_.error.has_value()) {
     return;
   }
   OSTRAKA_ASSERT(upto <= parts_.state_machine->applied(), "only what is applied is dropped");
@@ -254,19 +264,19 @@ void Replica::Impl::compact_log(model::LogIndex upto) {
 }
 
 void Replica::Impl::fail(base::Error reason) {
-  if (error_.has_value()) {
+  if (state_.error.has_value()) {
     return;
   }
   if (leads()) {
-    if (flags_.asleep) {
-      wake_others();
+    if (asleep()) {
+      quiescence_.wake_others();
     }
     feed(protocol::StepDown{});
   }
-  error_ = std::move(reason);
-  stale_reads_.fail_all(error_->code);
-  reads_.fail_all(error_->code);
-  parts_.host.on_stopped(parts_.shard, *error_);
+  state_.error = std::move(reason);
+  stale_reads_.fail_all(state_.error->code);
+  reads_.fail_all(state_.error->code);
+  parts_.host.on_stopped(parts_.shard, *state_.error);
 }
 
 model::LogIndex Replica::Impl::write_out() {
@@ -279,7 +289,7 @@ model::LogIndex Replica::Impl::write_out() {
 }
 
 bool Replica::Impl::reload_state() {
-  if (flags_.installing || error_.has_value()) {
+  if (snapshots_.is_installing() || state_.error.has_value()) {
     return true;  // an installation loads it at its end
   }
   apply_loop_.pause();
@@ -293,8 +303,7 @@ bool Replica::Impl::reload_state() {
     on_apply_suspended(loaded.error());
     return false;
   }
-  flags_.engine_full = false;
-  settle_disk_full();
+  health_.set_engine_full(false);
   if (loaded->index > housekeeping_.told_applied) {
     apply_loop_.note_skipped();
   }
@@ -305,6 +314,21 @@ bool Replica::Impl::reload_state() {
     apply_loop_.pause();
   }
   return true;
+}
+
+// Apply stops too: results computed from the wrong state must not reach clients, and a split or
+// merge must not pass that state on to another shard.
+void Replica::Impl::set_diverged(bool diverged) {
+  if (diverged) {
+    write_out();
+    wake({});
+  }
+  apply_loop_.hold(diverged);
+  if (diverged) {
+    stale_reads_.fail_all(base::ErrorCode::not_leader);
+    reads_.fail_all(base::ErrorCode::not_leader);
+  }
+  health_.check_soon();
 }
 
 Status Replica::Impl::status() const {
@@ -320,15 +344,14 @@ Status Replica::Impl::status() const {
   status.lease_valid = leads() && clock_watch_.steady_from() <= sample.now &&
                        !clock_watch_.shows_gap(sample) &&
                        parts_.protocol->lease_covers(protocol_clock_.at(sample.now));
-  status.asleep = flags_.asleep;
+  status.asleep = asleep();
   for (protocol::PeerStatus& peer : status.protocol.peers) {
     // Of a sleep the protocol knows nothing.
-    peer.recently_active =
-        peer.recently_active && !(flags_.asleep && parts_.host.is_silent(peer.id));
+    peer.recently_active = peer.recently_active && !(asleep() && parts_.host.is_silent(peer.id));
   }
-  status.disk_full = flags_.disk_full;
-  status.fitness = health_.told;
-  status.stopped = error_;
+  status.disk_full = disk_full();
+  status.fitness = health_.fitness();
+  status.stopped = state_.error;
   status.proposal_bytes = intake_.bytes();
   status.log_cache_bytes = cache_.bytes();
   return status;
@@ -336,9 +359,9 @@ Status Replica::Impl::status() const {
 
 void Replica::Impl::feed(protocol::EventBody body) {
   if (!must_wait() && queue_.empty()) {
-    flags_.stepping = true;
+    stepping_ = true;
     step(body);
-    flags_.stepping = false;
+    stepping_ = false;
   } else {
     Queued& queued = queue_.push();
     queued.body = std::move(body);
@@ -349,7 +372,7 @@ void Replica::Impl::feed(protocol::EventBody body) {
 
 base::Result<model::LogIndex> Replica::Impl::propose(const base::Buffer& payload) {
   // Queued, it would have no index to answer with: nobody could tell what became of it.
-  if (must_wait() || flags_.stopped || error_.has_value()) {
+  if (must_wait() || !state_.is_running()) {
     return base::fail(base::ErrorCode::not_leader, "the replica does not take proposals now");
   }
   proposing_ = {next_request(), &payload, {}, {}};
@@ -371,7 +394,23 @@ protocol::RequestId Replica::Impl::next_request() {
 // Not between the commands of an entry, nor while a snapshot takes the place of the state: a read
 // would see half of either.
 bool Replica::Impl::can_read() const {
-  return !apply_loop_.applying() && !apply_loop_.paused() && !error_.has_value();
+  return !apply_loop_.applying() && !apply_loop_.paused() && !state_.error.has_value();
+}
+
+bool Replica::Impl::is_idle() const {
+  const bool able =
+      state_.is_running() && !disk_full() && !write_stalled_ && health_.fitness().fit();
+  return able && can_read() && !must_wait() && queue_.empty() && log_writer_.idle() &&
+         housekeeping_.requests.empty() && intake_.bytes() == 0 && reads_.idle() &&
+         stale_reads_.idle();
+}
+
+void Replica::Impl::release_memory() {
+  cache_.release();
+  effects_ = {};
+  queue_ = {};
+  log_writer_.release_memory();
+  parts_.state_machine->release_memory();
 }
 
 ClockSample Replica::Impl::sample_clocks() {
@@ -416,73 +455,10 @@ void Replica::Impl::trim_caches() {
   parts_.state_machine->share_memory();
 }
 
-void Replica::Impl::on_durable(std::uint64_t cookie) {
-  RingQueue<PendingAppend>& appends = durability_.appends;
-  while (!appends.empty() && appends.front().cookie <= cookie) {
-    const PendingAppend done = appends.front();
-    appends.pop();
-    note_durable(done);
-    if (done.kind == AppendKind::reset) {
-      finish_reset();
-    } else if (done.kind == AppendKind::of_protocol && !flags_.stopped && !error_.has_value()) {
-      outbox_.release(done.token);
-      feed(protocol::Durable{done.token, done.term, done.index});
-    }
-  }
-}
-
-void Replica::Impl::on_result(model::SessionId session, model::Serial serial,
-                              const base::Result<base::ByteView>& results) {
-  if (housekeeping_.sessions != nullptr) {
-    housekeeping_.sessions->on_result(parts_.shard, session, serial, results);
-  }
-}
-
-void Replica::Impl::on_awaited(const std::vector<std::uint64_t>& keys) {
-  if (housekeeping_.sessions != nullptr) {
-    housekeeping_.sessions->on_awaited(parts_.shard, keys);
-  }
-}
-
-void Replica::Impl::on_state_hash(model::LogIndex index, std::uint64_t hash) {
-  parts_.host.on_state_hash(parts_.shard, index, hash);
-}
-
-void Replica::Impl::on_applied(model::LogIndex index) {
-  intake_.on_applied(index);
-  // Also while leading: a former leader's last entries may be applied after the change.
-  if (const base::WallTime log_time = parts_.state_machine->log_time(); clock_.is_news(log_time)) {
-    clock_.observe(log_time, parts_.executor.now());
-  }
-  cache_.trim(index, leads() ? options_.log_cache_bytes : options_.log_cache_idle_bytes);
-  if (index > housekeeping_.told_applied) {
-    housekeeping_.told_applied = index;
-    feed(protocol::Applied{index});
-  }
-  reads_.on_progress();
-  stale_reads_.on_progress();
-  const std::shared_ptr<const model::Configuration> now = parts_.state_machine->configuration();
-  if (now != housekeeping_.applied_configuration) {
-    housekeeping_.applied_configuration = now;
-    parts_.host.on_members(parts_.shard);  // those before it are over
-    // A node that joins applies the memberships of before its admission, too.
-    if (now != nullptr && !is_member(*now, parts_.self) && parts_.self < next_node_id(*now)) {
-      parts_.host.on_removed(parts_.shard);
-    }
-  }
-}
-
-void Replica::Impl::on_apply_failed(const base::Error& error) { fail(error); }
-
-void Replica::Impl::on_apply_suspended(const base::Error&) {
-  flags_.engine_full = true;
-  settle_disk_full();
-}
-
 // A step inside a step, or while the log is being replaced, would judge by a state that is half the
 // old one and half the new.
 bool Replica::Impl::must_wait() const {
-  return flags_.stepping || flags_.resetting_log || apply_loop_.applying();
+  return stepping_ || snapshots_.is_resetting_log() || apply_loop_.applying();
 }
 
 void Replica::Impl::drain() {
@@ -492,27 +468,20 @@ void Replica::Impl::drain() {
     if (queued.owned != nullptr) {
       received_.emplace(&queued.owned->message, queued.owned->payloads);
     }
-    flags_.stepping = true;
+    stepping_ = true;
     step(queued.body);
-    flags_.stepping = false;
+    stepping_ = false;
   }
 }
 
 void Replica::Impl::step(const protocol::EventBody& body) {
   // A replica that cannot apply or has been stopped promises nothing more: no vote, no
   // acknowledgement.
-  if (!flags_.stopped && !error_.has_value()) {
-    if (flags_.asleep) {
-      wake_for(body);
-    }
-    if (flags_.binds_members) {
-      release_members_for(body);
-    }
-    // For the protocol time never falls: a lease would last longer than it was given for.
-    housekeeping_.last_now = std::max(housekeeping_.last_now, parts_.executor.now());
+  if (state_.is_running()) {
+    quiescence_.before_step(body);
+    time_.advance(parts_.executor.now());
     effects_.clear();
-    parts_.protocol->step(protocol::Event{protocol_clock_.at(housekeeping_.last_now), body},
-                          effects_);
+    parts_.protocol->step(protocol::Event{protocol_clock_.at(time_.now()), body}, effects_);
     execute(effects_);
   }
   received_.reset();
@@ -520,20 +489,17 @@ void Replica::Impl::step(const protocol::EventBody& body) {
 
 // The log starts behind the snapshot now.
 void Replica::Impl::finish_reset() {
-  OSTRAKA_ASSERT(flags_.resetting_log, "a reset is under way");
-  const protocol::SnapshotMeta meta = std::exchange(durability_.installing, {});
-  durability_.apply_upto = std::max(durability_.apply_upto, meta.index);
-  cache_.pin_from(durability_.apply_upto.next());
+  const protocol::SnapshotMeta meta = snapshots_.finish();
+  apply_upto_ = std::max(apply_upto_, meta.index);
+  cache_.pin_from(apply_upto_.next());
   clock_.observe(parts_.state_machine->log_time(), parts_.executor.now());
   housekeeping_.applied_configuration = parts_.state_machine->configuration();
-  flags_.resetting_log = false;
-  flags_.installing = false;
   // Before everything that waited.
-  flags_.stepping = true;
+  stepping_ = true;
   step(protocol::SnapshotInstalled{meta});
-  flags_.stepping = false;
-  if (std::exchange(flags_.engine_full, false)) {
-    settle_disk_full();
+  stepping_ = false;
+  if (health_.is_engine_full()) {
+    health_.set_engine_full(false);
   }
   // Nothing waits to be written, so this fails only if the engine was reopened during the reset.
   // reload_state() has skipped this replica then, or will be called again.

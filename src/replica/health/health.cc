@@ -1,0 +1,271 @@
+#include "replica/health/health.h"
+
+#include "base/planted_bug.h"
+#include "codec/operation.h"
+#include "codec/transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// A slow log is written to, and an heir looked for, this often.
+constexpr base::Duration kInterval = base::Duration::milliseconds(500);
+// A timer that comes later than this was that of a process which did not run: its log did not hang.
+constexpr base::Duration kLateTimer = base::Duration::milliseconds(200);
+// A new leader has heard from the others by then how they are. Before that two unfit nodes would
+// hand leadership to and fro for ever.
+constexpr base::Duration kAcquainted = base::Duration::milliseconds(200);
+// What the log absorbs is mostly there at once, and after a restart as soon as it was replayed.
+constexpr base::Duration kLacksShardMin = base::Duration::seconds(1);
+// By then a new leader knows how much of its log each follower has.
+constexpr base::Duration kCatchUpMax = base::Duration::seconds(2);
+
+bool needs_snapshot(const protocol::ProtocolStatus& status, model::NodeId node) {
+  const auto peer = std::ranges::find(status.peers, node, &protocol::PeerStatus::id);
+  return peer != status.peers.end() && peer->match.next() < status.first_index;
+}
+
+// Where the past is kept, its end copies every key first: on a full disk the shard would stand.
+bool begins_flush(base::ByteView command) {
+  codec::Operation first;
+  return codec::CommandReader(command).next(first).value_or(false) &&
+         first.code == codec::OpCode::seal &&
+         (first.flags & (codec::kSealEnds | codec::kSealKeeps)) == 0;
+}
+
+}  // namespace
+
+void Health::start() {
+  disk_full_timer_ = env_.executor.make_timer([this] { hand_over_full(); });
+  check_timer_ = env_.executor.make_timer([this] { check(); });
+}
+
+void Health::stop() {
+  disk_full_timer_.reset();
+  check_timer_.reset();
+}
+
+void Health::on_role_change() {
+  role_since_ = env_.executor.now();
+  if (!reported_.fit()) {
+    check_soon();
+  }
+}
+
+// The timer runs only while something is being written, or while the node is unfit.
+void Health::watch_log() {
+  if (!is_watching_ && check_timer_ != nullptr) {
+    is_watching_ = true;
+    check_due_ = env_.time.now() + env_.options.log_slow_min;
+    check_timer_->arm(check_due_);
+  }
+}
+
+void Health::check() {
+  const base::Instant now = env_.executor.now();
+  env_.time.advance(now);
+  if (now - check_due_ > kLateTimer) {
+    measured_from_ = now;
+  }
+  const bool waits = !env_.log_writer.idle() && !log_full_;
+  const base::Instant begun =
+      waits ? std::max(env_.log_writer.oldest().begun, measured_from_) : now;
+  if (now - begun >= env_.options.log_slow_min) {
+    is_slow_ = true;
+    slow_at_ = now;
+  } else if (now - slow_at_ >= env_.options.log_quick_for) {
+    is_slow_ = false;
+  }
+  report_fitness();
+  if (damage_.has_value() && !env_.state.leads() && !env_.state.leader().is_none()) {
+    // They may wait for what this state machine cannot apply.
+    env_.reads.fail_all(base::ErrorCode::not_leader);
+  }
+  is_watching_ = waits || !reported_.fit();
+  if (!is_watching_) {
+    return;
+  }
+  check_due_ = now + kInterval;
+  if (reported_.fit()) {
+    check_due_ = begun + env_.options.log_slow_min;
+  } else {
+    hand_over_unfit();
+    probe_log();
+  }
+  check_timer_->arm(check_due_);
+}
+
+// A write that ended between two looks.
+void Health::on_write_durable(base::Instant begun) {
+  if (!is_slow_) {
+    return;
+  }
+  const base::Instant now = env_.executor.now();
+  if (now - std::max(begun, measured_from_) >= env_.options.log_slow_min) {
+    slow_at_ = now;
+  }
+}
+
+// Nobody may write anything for long, and a disk shows only by writing whether it is quick again.
+void Health::probe_log() {
+  if (is_slow_ && env_.log_writer.idle() && !env_.snapshots.is_resetting_log() &&
+      env_.state.is_running()) {
+    env_.log_writer.probe();
+  }
+}
+
+void Health::report_fitness() {
+  const Fitness now{.slow = is_slow_,
+                    .damaged = damage_.has_value() || env_.apply_loop.held(),
+                    .lacks_shard = lacks_shard(),
+                    .heir = {}};
+  if (now.slow == reported_.slow && now.damaged == reported_.damaged &&
+      now.lacks_shard == reported_.lacks_shard) {
+    return;
+  }
+  reported_ = now;
+  env_.driver.feed(protocol::DiskSpace{.full = disk_full_, .unfit = !now.fit()});
+  env_.host.on_fitness(env_.shard, now);
+}
+
+void Health::on_merge_source_missing() {
+  const base::Instant now = env_.executor.now();
+  if (now - lacked_at_ >= kLacksShardMin) {
+    lacks_since_ = now;
+  }
+  lacked_at_ = now;
+  if (lacks_shard() && !reported_.lacks_shard) {
+    check_soon();
+  }
+}
+
+bool Health::lacks_shard() const {
+  return env_.executor.now() - lacked_at_ < kLacksShardMin &&
+         lacked_at_ - lacks_since_ >= kLacksShardMin;
+}
+
+// To a voter that has stored what this log has not: when all disks are slow, nobody has, and
+// leadership stays where it is. Damaged data says nothing about the log here.
+void Health::hand_over_unfit() {
+  if (!env_.state.leads()) {
+    reported_.heir = {};
+    return;
+  }
+  if (env_.executor.now() - role_since_ < kAcquainted ||
+      planted(base::PlantedBug::replica_unfit_leader_stays)) {
+    return;
+  }
+  const bool stores = !is_slow_ || planted(base::PlantedBug::replica_hands_to_anybody);
+  const model::LogIndex above = stores ? model::LogIndex{} : env_.protocol.status().durable_index;
+  const model::NodeId heir = env_.work.heir(above);
+  if (heir.is_none()) {
+    return;
+  }
+  if (std::exchange(reported_.heir, heir) != heir) {
+    env_.host.on_fitness(env_.shard, reported_);
+  }
+  ++env_.counters.handed_over;
+  if (damage_.has_value() && env_.executor.now() - role_since_ >= kCatchUpMax &&
+      needs_snapshot(env_.protocol.status(), heir)) {
+    // No transfer can finish, because damaged data yields no snapshot. In Multi-Paxos the others
+    // may hold those slots under an older ballot, and recover them in an election.
+    env_.driver.feed(protocol::StepDown{});
+    return;
+  }
+  env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), heir});
+}
+
+bool Health::has_other_voters() const {
+  const model::Configuration& now = env_.protocol.configuration();
+  const auto is_other = [this](const model::Member& voter) { return voter.id != env_.self; };
+  return std::ranges::any_of(now.voters, is_other) ||
+         std::ranges::any_of(now.voters_outgoing, is_other);
+}
+
+// Not at once: whoever asks is in the middle of a read, an apply, or a step.
+void Health::check_soon() {
+  if (check_timer_ != nullptr) {
+    is_watching_ = true;
+    check_due_ = env_.executor.now();
+    check_timer_->arm(check_due_);
+  }
+}
+
+base::ErrorCode Health::on_damage(const base::Error& error) {
+  if (!damage_.has_value()) {
+    damage_ = error;
+    check_soon();
+    env_.host.on_damaged(env_.shard, error);
+  }
+  const bool others =
+      env_.state.leads() ? !env_.work.heir({}).is_none() : !env_.state.leader().is_none();
+  return others ? base::ErrorCode::not_leader : error.code;
+}
+
+void Health::set_damaged(bool damaged) {
+  if (!damaged) {
+    damage_.reset();
+  } else if (!damage_.has_value()) {
+    damage_ = base::Error{base::ErrorCode::corruption, {}};
+  }
+  check_soon();
+}
+
+bool Health::fits_reserve(std::span<const base::ByteView> commands) const {
+  return has_reserve() && std::ranges::all_of(commands, codec::only_removes) &&
+         !(env_.state_machine.keeps_past() && std::ranges::any_of(commands, begins_flush));
+}
+
+bool Health::has_reserve() const {
+  return !log_full_ && !engine_full_ && space_ != Space::out &&
+         !planted(base::PlantedBug::replica_no_removals_when_full);
+}
+
+void Health::set_log_full(bool full) {
+  log_full_ = full;
+  measured_from_ = env_.executor.now();  // what waited for space was not slow
+  if (!full && !env_.log_writer.idle()) {
+    watch_log();
+  }
+  report_disk_full();
+}
+
+void Health::set_engine_full(bool full) {
+  engine_full_ = full;
+  report_disk_full();
+}
+
+void Health::set_space(Space space) {
+  space_ = space;
+  env_.apply_loop.set_disk_full(space != Space::enough);
+  report_disk_full();
+}
+
+void Health::report_disk_full() {
+  const bool stuck = disk_full_ && planted(base::PlantedBug::replica_full_for_ever);
+  const bool full = log_full_ || engine_full_ || space_ != Space::enough || stuck;
+  if (full == std::exchange(disk_full_, full) || disk_full_timer_ == nullptr) {
+    return;
+  }
+  if (full) {
+    disk_full_timer_->arm(env_.executor.now() + env_.options.disk_full_step_down);
+  } else {
+    disk_full_timer_->disarm();
+  }
+  env_.driver.feed(protocol::DiskSpace{.full = full, .unfit = !reported_.fit()});
+}
+
+// A leader that cannot store entries any more gives way to one that can, if a quorum can. Else it
+// stays: nobody could open a term, and here linearizable reads go on.
+void Health::hand_over_full() {
+  if (env_.state.leads()) {
+    if (const model::NodeId heir = env_.work.heir({}); !heir.is_none()) {
+      env_.driver.feed(protocol::TransferLeadership{env_.driver.next_request(), heir});
+    }
+  }
+  disk_full_timer_->arm(env_.executor.now() + env_.options.disk_full_step_down);
+}
+
+}  // namespace ostraka::replica

@@ -1,0 +1,117 @@
+// Whether this node can do a leader's work for the shard. A replica is unfit when its log writes
+// hang, its data is damaged, or it lacks a shard that its log merges; separately, its disk can be
+// full. The protocol reports both with its heartbeats, and a leader in either condition transfers
+// leadership to a healthy voter. Otherwise a leader with a hung disk would keep leading, because
+// heartbeats need no disk.
+//
+// Threads: the shard's reactor.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "kv/state_machine.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "protocol/core/protocol.h"
+#include "replica/driver/replica_state.h"
+#include "replica/driver/snapshot_installer.h"
+#include "replica/internal/apply_loop.h"
+#include "replica/internal/driver.h"
+#include "replica/internal/leader_work.h"
+#include "replica/internal/reads.h"
+#include "replica/log/log_writer.h"
+#include "replica/options.h"
+#include "replica/replica.h"
+
+#include <memory>
+#include <optional>
+#include <span>
+
+namespace ostraka::replica {
+
+class Health {
+ public:
+  struct Environment {
+    model::ShardId shard;
+    model::NodeId self;
+    port::Executor& executor;
+    Driver& driver;
+    Host& host;
+    const ReplicaState& state;
+    StepTime& time;
+    const protocol::Protocol& protocol;
+    const kv::StateMachine& state_machine;
+    LogWriter& log_writer;
+    const SnapshotInstaller& snapshots;
+    ApplyLoop& apply_loop;
+    Reads& reads;
+    const LeaderWork& work;
+    Counters& counters;
+    const Options& options;
+  };
+  explicit Health(const Environment& environment) : env_(environment) {}
+
+  void start();
+  void stop();
+  void on_role_change();
+  // Evaluates the fitness again in a later turn.
+  void check_soon();
+  // As last reported to the protocol and the host.
+  [[nodiscard]] const Fitness& fitness() const { return reported_; }
+
+  // Slow logs. Call watch_log() when a write begins.
+  void watch_log();
+  void on_write_durable(base::Instant begun);
+
+  // Damaged data. on_damage() returns the error for the client, as Driver::on_damage describes.
+  [[nodiscard]] base::ErrorCode on_damage(const base::Error& error);
+  void set_damaged(bool damaged);
+  [[nodiscard]] bool is_damaged() const { return damage_.has_value(); }
+  [[nodiscard]] bool has_other_voters() const;
+
+  // The log merges a shard whose replica on this node is not ready for that.
+  void on_merge_source_missing();
+
+  // Disk space, as reported by the log store, the storage engine and the file system.
+  void set_log_full(bool full);
+  void set_engine_full(bool full);
+  void set_space(Space space);
+  [[nodiscard]] bool is_engine_full() const { return engine_full_; }
+  // True if any of the three is short of space.
+  [[nodiscard]] bool is_disk_full() const { return disk_full_; }
+  // Whether a full disk still accepts these commands: they only remove, and its reserve is left.
+  [[nodiscard]] bool fits_reserve(std::span<const base::ByteView> commands) const;
+
+ private:
+  void check();
+  void probe_log();
+  void report_fitness();
+  [[nodiscard]] bool lacks_shard() const;
+  void hand_over_unfit();
+  [[nodiscard]] bool has_reserve() const;
+  void report_disk_full();
+  void hand_over_full();
+
+  Environment env_;
+
+  Fitness reported_;
+  std::optional<base::Error> damage_;
+  base::Instant role_since_;
+  bool is_slow_ = false;
+  base::Instant slow_at_;        // when a log write was last seen to be slow
+  base::Instant measured_from_;  // earlier time does not count towards the duration of a write
+  base::Instant lacks_since_;    // the first of a series of on_merge_source_missing()
+  base::Instant lacked_at_;      // the last of that series
+  bool is_watching_ = false;     // check_timer_ is armed
+  base::Instant check_due_;
+  std::unique_ptr<port::Timer> check_timer_;
+
+  Space space_ = Space::enough;  // of the file system
+  bool log_full_ = false;
+  bool engine_full_ = false;
+  bool disk_full_ = false;
+  std::unique_ptr<port::Timer> disk_full_timer_;
+};
+
+}  // namespace ostraka::replica

@@ -1,0 +1,351 @@
+#include "replica/quiescence/quiescence.h"
+
+#include "replica/node_leases.h"
+#include "replica/node_promises.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+namespace ostraka::replica {
+namespace {
+
+// An acknowledgement that comes back from before a restart is for another offer: they are numbered
+// by the clock.
+std::uint64_t number_of_offer(base::Instant now) {
+  return static_cast<std::uint64_t>(now.as_nanoseconds());
+}
+
+std::size_t majority(std::size_t voters) { return voters / 2 + 1; }
+
+// Somebody did not agree, or was not heard: asked again after this, then after twice as long.
+constexpr base::Duration kAskToSleepAgain = base::Duration::milliseconds(200);
+
+// In a second. Each of them goes to the engine; more cost more than heartbeats and a cache.
+constexpr std::uint32_t kSleepingReadsMax = 64;
+
+}  // namespace
+
+// Everything is applied, and nobody waits for anything here.
+bool Quiescence::is_idle(const protocol::ProtocolStatus& now) const {
+  const bool applied = now.commit == now.last_index && now.durable_index == now.last_index &&
+                       env_.state_machine.applied() == now.last_index;
+  return applied && env_.owner.is_idle();
+}
+
+// Asked by a leader's regular work: commands and reads know nothing of it. What nobody has used
+// since it woke, or since it has this leader, sleeps as soon as everybody has everything: thousands
+// that are new, or that the loss or return of a node woke, would keep the nodes busy for nothing.
+void Quiescence::offer_if_idle() {
+  if (!env_.options.sleep_after || !env_.state.leads() || is_quiesced_) {
+    return;
+  }
+  const base::Instant now = env_.executor.now();
+  // Who was refused comes again: asleep by then, a leader that has to ask for the time on waking
+  // would refuse for ever.
+  const std::uint64_t asked = env_.counters.commands + env_.counters.refused +
+                              env_.counters.lease_reads + env_.counters.barrier_reads +
+                              read_index_requests_;
+  const std::uint64_t uses = asked + env_.counters.entries_applied;
+  if (uses != std::exchange(uses_, uses)) {
+    used_at_ = now;
+  }
+  in_use_ = asked != std::exchange(requests_, asked) || in_use_;
+  const base::Duration most = env_.awake == nullptr
+                                  ? *env_.options.sleep_after
+                                  : env_.awake->patience(*env_.options.sleep_after);
+  const base::Duration quiet_for = in_use_ ? most : std::min(backoff_, most);
+  if (now - used_at_ < quiet_for || !env_.work.is_ready()) {
+    return;
+  }
+  const protocol::ProtocolStatus status = env_.protocol.status();
+  if (is_idle(status) && !time_to_expiry(most) && choose_participants(status)) {
+    send_offer(status, now);
+  }
+}
+
+// Until a key or a session ends by the log time, when that is less than `limit`.
+std::optional<base::Duration> Quiescence::time_to_expiry(base::Duration limit) {
+  const std::int64_t left = env_.state_machine.idle_until().as_milliseconds() -
+                            env_.clock.estimate(env_.driver.sample_clocks()).as_milliseconds();
+  return left < limit.as_milliseconds()
+             ? std::optional(base::Duration::milliseconds(std::max<std::int64_t>(left, 0)))
+             : std::nullopt;
+}
+
+// Who has to agree: everybody, but for members on nodes that nothing is heard of. Their entries
+// wait until they are back, and without them there has to be a quorum still.
+bool Quiescence::choose_participants(const protocol::ProtocolStatus& now) {
+  const model::Configuration& members = env_.protocol.configuration();
+  if (members.is_joint()) {
+    return false;
+  }
+  unanswered_.clear();
+  missing_.clear();
+  std::size_t voters = 0;
+  for (const protocol::PeerStatus& peer : now.peers) {
+    if (peer.id == env_.self) {
+      ++voters;
+    } else if (peer.recently_active) {
+      if (peer.match != now.last_index || peer.needs_snapshot || peer.disk_full) {
+        return false;
+      }
+      voters += peer.learner ? 0 : 1;
+      unanswered_.push_back(peer.id);
+    } else if (env_.host.is_silent(peer.id)) {
+      missing_.push_back(peer.id);
+    } else {
+      return false;
+    }
+  }
+  return voters >= majority(members.voters.size());
+}
+
+// From here on this replica sends no heartbeat: one that comes behind the offer would wake who has
+// just fallen asleep.
+void Quiescence::send_offer(const protocol::ProtocolStatus& status, base::Instant now) {
+  offer_ = number_of_offer(now);
+  in_use_ = false;
+  binds_members_ = true;
+  backoff_ = std::max(backoff_ * 2, kAskToSleepAgain);
+  quiesce(now);
+  if (timer_ == nullptr) {
+    timer_ = env_.executor.make_timer([this] { wake({}); });
+  }
+  if (unanswered_.empty()) {
+    on_agreed();
+    return;
+  }
+  // Silence is a refusal. Who has not heard of the offer waits for a heartbeat meanwhile.
+  timer_->arm(now + env_.options.lease);
+  ReadIndexRequest request;
+  request.kind = ReadIndexKind::sleep;
+  request.ticket = offer_;
+  request.term = status.term;
+  request.last = status.last_index;
+  std::string frame;
+  encode(request, frame);
+  for (const model::NodeId member : unanswered_) {
+    static_cast<void>(env_.peers.send_read_index_request(env_.shard, member, frame));
+  }
+}
+
+// What a member sent before it heard of the offer: an acknowledgement of the last heartbeat, which
+// may as well be lost. If it were to wake this leader, few would ever sleep on a busy node. Whoever
+// wants something refuses the offer.
+bool Quiescence::awaits_answer_from(model::NodeId from) const {
+  return std::ranges::find(unanswered_, from) != unanswered_.end();
+}
+
+void Quiescence::on_offer(model::NodeId from, const ReadIndexRequest& offer) {
+  const protocol::ProtocolStatus status = env_.protocol.status();
+  const bool agrees = env_.options.sleep_after && from == env_.state.leader() &&
+                      !env_.state.leads() && status.term == offer.term &&
+                      status.last_index == offer.last && is_idle(status) &&
+                      !env_.state_machine.collect_garbage(env_.options.garbage_keys_max);
+  const bool binds = agrees && env_.promises != nullptr;
+  send_reply(from, offer.ticket, agrees,
+             binds ? env_.promises->bind(env_.shard, from, offer.term, offer.ticket) : 0);
+  if (!agrees) {
+    wake(from);
+  } else if (!is_quiesced_) {
+    unanswered_.clear();  // of its own offers, when it led: it would never hear those again
+    quiesce(env_.executor.now());
+    on_agreed();
+  }
+}
+
+void Quiescence::on_reply(model::NodeId from, const ReadIndexReply& reply) {
+  if (!reply.ok) {
+    wake(from);
+    used_at_ = env_.executor.now();
+  } else if (is_quiesced_ && reply.ticket == offer_ && std::erase(unanswered_, from) != 0) {
+    agreed_.emplace_back(from, reply.generation);
+    if (unanswered_.empty()) {
+      on_agreed();
+    }
+  }
+}
+
+void Quiescence::send_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
+                            std::uint64_t generation) {
+  ReadIndexReply reply;
+  reply.kind = ReadIndexKind::sleep;
+  reply.ticket = ticket;
+  reply.ok = agrees;
+  reply.generation = generation;
+  std::string frame;
+  encode(reply, frame);
+  static_cast<void>(env_.peers.send_read_index_reply(env_.shard, to, frame));
+}
+
+// A node that starts has thousands of copies that nobody may want, and heard of no leader yet. The
+// store wakes them, some at a time.
+void Quiescence::begin_quiesced() {
+  if (env_.options.sleep_after && !env_.state.leads()) {
+    quiesce(env_.executor.now());
+  }
+}
+
+void Quiescence::count_awake(bool awake) {
+  if (env_.awake != nullptr && env_.options.sleep_after && is_counted_ != awake) {
+    is_counted_ = awake;
+    awake ? env_.awake->add() : env_.awake->remove();
+  }
+}
+
+void Quiescence::quiesce(base::Instant now) {
+  is_quiesced_ = true;
+  ++env_.counters.sleeps;
+  count_awake(false);
+  env_.protocol_clock.fall_asleep(now);
+  env_.timers.suspend();
+  env_.work.stop();
+}
+
+// Everybody has agreed. What can be had again is given back, and only the next deadline of a key or
+// a session ends the sleep by itself.
+void Quiescence::on_agreed() {
+  backoff_ = {};
+  env_.owner.release_memory();
+  if (timer_ == nullptr) {
+    return;  // has never led
+  }
+  timer_->disarm();
+  if (env_.state.leads()) {
+    constexpr base::Duration kNoDeadline = base::Duration::seconds(std::int64_t{1} << 32U);
+    if (const auto left = time_to_expiry(kNoDeadline); left) {
+      timer_->arm(env_.executor.now() + *left);
+    }
+  }
+}
+
+void Quiescence::wake(model::NodeId by) {
+  if (!is_quiesced_) {
+    return;
+  }
+  const base::Instant now = env_.executor.now();
+  is_quiesced_ = false;
+  count_awake(true);
+  env_.state_machine.use_memory();
+  agreed_.clear();
+  if (env_.protocol_clock.wake(now)) {
+    // No promise of before counts any more, so the clock is watched anew.
+    env_.clock_watch = ClockWatch(env_.options.lease);
+    env_.clock_watch.note(env_.driver.sample_clocks());
+  }
+  env_.timers.resume();
+  used_at_ = now;
+  unanswered_.clear();
+  missing_.clear();
+  if (timer_ != nullptr) {
+    timer_->disarm();
+  }
+  env_.work.resume();
+  if (!env_.state.leads() && (by.is_none() || env_.state.leader() != by)) {
+    call_leader(by);
+  }  // else a leader's heartbeat is due by now
+}
+
+// Else nobody would hear of it until an election.
+void Quiescence::call_leader(model::NodeId woken_by) {
+  if (env_.state.leader().is_none()) {
+    if (woken_by.is_none()) {
+      wake_others();  // asleep since its start: whoever leads does not know that it is there
+    }
+  } else if (env_.host.is_silent(env_.state.leader())) {
+    env_.driver.feed(protocol::PeerUnreachable{env_.state.leader()});
+  } else {
+    send_reply(env_.state.leader(), 0, false);
+  }
+}
+
+// What changes nothing for the others does not wake.
+void Quiescence::wake_for(const protocol::EventBody& body) {
+  if (!std::holds_alternative<protocol::LogCompacted>(body)) {
+    wake({});
+  }
+}
+
+// Those who sleep under this leader would wait for it for ever.
+void Quiescence::wake_others() {
+  for (const model::Member& voter : env_.protocol.configuration().voters) {
+    if (voter.id != env_.self) {
+      send_reply(voter.id, 0, false);
+    }
+  }
+}
+
+bool Quiescence::is_woken_by(model::NodeId node) const {
+  if (!is_quiesced_) {
+    return false;
+  }
+  if (!env_.state.leads()) {
+    return env_.state.leader() == node && (node.is_none() || env_.host.is_silent(node));
+  }
+  if (!env_.host.is_silent(node)) {
+    return std::ranges::find(missing_, node) != missing_.end();
+  }
+  // Without a quorum there is no leader, and whoever asks should hear so.
+  const std::vector<model::Member>& voters = env_.protocol.configuration().voters;
+  const auto there = std::ranges::count_if(
+      voters, [this](const model::Member& voter) { return !env_.host.is_silent(voter.id); });
+  return static_cast<std::size_t>(there) < majority(voters.size());
+}
+
+// A follower asks its leader as ever, and has all that is committed unless that one is awake.
+bool Quiescence::admit_quiesced_read() {
+  if (env_.leases == nullptr || env_.state.leader().is_none() ||
+      env_.host.is_silent(env_.state.leader())) {
+    return false;
+  }
+  const ClockSample sample = env_.driver.sample_clocks();
+  if (sample.now - reads_since_ >= base::Duration::seconds(1)) {
+    reads_since_ = sample.now;
+    quiesced_reads_ = 0;
+  }
+  if (++quiesced_reads_ > kSleepingReadsMax) {
+    return false;
+  }
+  // Deadlines are judged by the log time, which follows a step of the clock only with a quorum.
+  return !env_.state.leads() || (!env_.work.wants_clocks() && has_node_leases());
+}
+
+bool Quiescence::has_node_leases() {
+  const std::vector<model::Member>& voters = env_.protocol.configuration().voters;
+  std::size_t promised = 0;
+  for (const model::Member& voter : voters) {
+    const auto agreed = std::ranges::find_if(
+        agreed_, [&voter](const auto& each) { return each.first == voter.id; });
+    const bool holds = agreed != agreed_.end() && agreed->second != 0 &&
+                       env_.leases->holds(voter.id, agreed->second) &&
+                       env_.peer_clocks.may_rely_on(voter.id);
+    promised += holds || voter.id == env_.self ? 1 : 0;
+  }
+  return promised > voters.size() / 2;
+}
+
+// Members stay bound while this leader is awake, which costs nothing until one of them has to vote
+// or leaves: it would end the promises for all shards of the two nodes, and wait for a lease. That
+// is all that the loss of this word costs, too.
+void Quiescence::release_members_for(const protocol::EventBody& body) {
+  if (is_quiesced_ || (!std::holds_alternative<protocol::TransferLeadership>(body) &&
+                       !std::holds_alternative<protocol::ChangeMembership>(body) &&
+                       !std::holds_alternative<protocol::StepDown>(body))) {
+    return;
+  }
+  binds_members_ = false;
+  ReadIndexRequest request;
+  request.kind = ReadIndexKind::woken;
+  request.ticket = offer_;
+  std::string frame;
+  encode(request, frame);
+  for (const protocol::PeerStatus& peer : env_.protocol.status().peers) {
+    if (peer.id != env_.self) {
+      static_cast<void>(env_.peers.send_read_index_request(env_.shard, peer.id, frame));
+    }
+  }
+}
+
+}  // namespace ostraka::replica

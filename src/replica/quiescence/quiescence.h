@@ -1,0 +1,158 @@
+// Quiescence of an idle shard. The leader offers it, every reachable member agrees, and from then
+// on no replica runs a timer or sends a message until the shard is needed again.
+//
+// To its peers a quiesced replica is only a slow replica, and the protocol's time stops for it
+// (ProtocolClock), so the safety of writes does not depend on the agreement. The agreement ensures
+// that no replica stays awake without a leader or quiesces without an entry. Silence or a refusal
+// wakes the leader, which offers again later.
+//
+// Reads without waking do depend on the agreement. A member that agreed was in the leader's term,
+// and sends nothing to a third node while its node's promises name the generation of that
+// agreement. With such promises from a quorum, no later leader can have been elected, and this
+// leader has applied every committed entry. See docs/design/0011-quiet-shards.md.
+//
+// Threads: the shard's reactor.
+#pragma once
+
+#include "base/time.h"
+#include "kv/state_machine.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "protocol/core/event.h"
+#include "protocol/core/protocol.h"
+#include "replica/awake_shards.h"
+#include "replica/driver/protocol_timers.h"
+#include "replica/driver/replica_state.h"
+#include "replica/internal/clock_watch.h"
+#include "replica/internal/driver.h"
+#include "replica/internal/leader_work.h"
+#include "replica/internal/log_clock.h"
+#include "replica/internal/peer_clocks.h"
+#include "replica/internal/protocol_clock.h"
+#include "replica/internal/read_index_frame.h"
+#include "replica/options.h"
+#include "replica/replica.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace ostraka::replica {
+
+// What quiescence needs to know about, and do to, the other parts of the replica.
+class QuiescenceOwner {
+ public:
+  QuiescenceOwner() = default;
+  QuiescenceOwner(const QuiescenceOwner&) = delete;
+  QuiescenceOwner& operator=(const QuiescenceOwner&) = delete;
+  virtual ~QuiescenceOwner() = default;
+
+  // The replica is healthy, and no event, write, request or read is pending.
+  [[nodiscard]] virtual bool is_idle() const = 0;
+  // Frees the caches and buffers that can be rebuilt.
+  virtual void release_memory() = 0;
+};
+
+class Quiescence {
+ public:
+  struct Environment {
+    model::ShardId shard;
+    model::NodeId self;
+    port::Executor& executor;
+    Driver& driver;
+    QuiescenceOwner& owner;
+    Host& host;
+    Peers& peers;
+    const ReplicaState& state;
+    const protocol::Protocol& protocol;
+    kv::StateMachine& state_machine;
+    const LogClock& clock;
+    ProtocolClock& protocol_clock;
+    ClockWatch& clock_watch;
+    PeerClocks& peer_clocks;
+    ProtocolTimers& timers;
+    LeaderWork& work;
+    AwakeShards* awake;      // may be null
+    NodePromises* promises;  // may be null
+    NodeLeases* leases;      // may be null
+    Counters& counters;
+    const Options& options;
+  };
+  explicit Quiescence(const Environment& environment) : env_(environment) {}
+
+  // Also true while a leader waits for the answers to its offer.
+  [[nodiscard]] bool is_quiesced() const { return is_quiesced_; }
+  // Adds this replica to the node's count of awake replicas, or removes it. Idempotent.
+  void count_awake(bool awake);
+  // Quiesces a replica that has just started, without an agreement.
+  void begin_quiesced();
+  void stop() { timer_.reset(); }
+
+  // Called by the leader's periodic work.
+  void offer_if_idle();
+  void on_offer(model::NodeId from, const ReadIndexRequest& offer);
+  void on_reply(model::NodeId from, const ReadIndexReply& reply);
+  [[nodiscard]] bool awaits_answer_from(model::NodeId from) const;
+
+  // Called before the protocol is given an event.
+  void before_step(const protocol::EventBody& body) {
+    if (is_quiesced_) {
+      wake_for(body);
+    }
+    if (binds_members_) {
+      release_members_for(body);
+    }
+  }
+  // `by` is the sender of the message that wakes the replica; none for a local cause.
+  void wake(model::NodeId by);
+  void wake_others();
+  // Whether the replica has to wake because `node` has become silent or has returned.
+  [[nodiscard]] bool is_woken_by(model::NodeId node) const;
+
+  // Counts a read of a quiesced replica. Returns whether it can be served without waking.
+  [[nodiscard]] bool admit_quiesced_read();
+  // A follower's request for the commit index counts as a use of the shard.
+  void count_read_index_request() { ++read_index_requests_; }
+
+ private:
+  [[nodiscard]] bool is_idle(const protocol::ProtocolStatus& now) const;
+  [[nodiscard]] std::optional<base::Duration> time_to_expiry(base::Duration limit);
+  [[nodiscard]] bool choose_participants(const protocol::ProtocolStatus& now);
+  void send_offer(const protocol::ProtocolStatus& status, base::Instant now);
+  void send_reply(model::NodeId to, std::uint64_t ticket, bool agrees,
+                  std::uint64_t generation = 0);
+  void quiesce(base::Instant now);
+  void on_agreed();
+  void wake_for(const protocol::EventBody& body);
+  void call_leader(model::NodeId woken_by);
+  [[nodiscard]] bool has_node_leases();
+  void release_members_for(const protocol::EventBody& body);
+
+  Environment env_;
+  bool is_quiesced_ = false;
+  bool binds_members_ = false;  // by its last offer
+  bool is_counted_ = false;     // among the node's awake replicas
+
+  // Activity, as of the last offer_if_idle().
+  std::uint64_t uses_ = 0;      // requests and applied entries
+  std::uint64_t requests_ = 0;  // of clients and followers
+  std::uint64_t read_index_requests_ = 0;
+  base::Instant used_at_;
+  bool in_use_ = false;     // there has been a request since the last offer
+  base::Duration backoff_;  // until the next offer, while not in use
+
+  // The newest offer.
+  std::uint64_t offer_ = 0;
+  std::vector<model::NodeId> unanswered_;
+  std::vector<model::NodeId> missing_;  // silent at the offer; their return wakes the leader
+  std::vector<std::pair<model::NodeId, std::uint64_t>> agreed_;  // with their generations
+  // Ends an unanswered offer, or wakes for the next expiry. Null until the first offer.
+  std::unique_ptr<port::Timer> timer_;
+
+  std::uint32_t quiesced_reads_ = 0;  // since reads_since_
+  base::Instant reads_since_;
+};
+
+}  // namespace ostraka::replica

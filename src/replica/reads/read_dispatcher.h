@@ -1,0 +1,56 @@
+// Chooses the part of a replica that serves a client's read or a peer's read-index frame. Those
+// frames also carry clock readings, offers of quiescence and node promises.
+//
+// Threads: the shard's reactor.
+#pragma once
+
+#include "base/bytes.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "replica/driver/replica_state.h"
+#include "replica/health/health.h"
+#include "replica/internal/apply_loop.h"
+#include "replica/internal/intake.h"
+#include "replica/internal/leader_work.h"
+#include "replica/internal/peer_clocks.h"
+#include "replica/internal/read_index_frame.h"
+#include "replica/internal/reads.h"
+#include "replica/internal/stale_reads.h"
+#include "replica/quiescence/quiescence.h"
+#include "replica/replica.h"
+
+namespace ostraka::replica {
+
+class ReadDispatcher {
+ public:
+  struct Environment {
+    model::ShardId shard;
+    port::Executor& executor;
+    Peers& peers;
+    const ReplicaState& state;
+    const Health& health;
+    Quiescence& quiescence;
+    const ApplyLoop& apply_loop;
+    Intake& intake;
+    Reads& reads;
+    StaleReads& stale_reads;
+    LeaderWork& work;
+    PeerClocks& peer_clocks;
+    ClockFence* fence;       // may be null
+    NodePromises* promises;  // may be null
+    NodeLeases* leases;      // may be null
+  };
+  explicit ReadDispatcher(const Environment& environment) : env_(environment) {}
+
+  void read(Read& read) const;
+  // Both ignore a malformed frame.
+  void on_request(model::NodeId from, base::ByteView body) const;
+  void on_reply(model::NodeId from, base::ByteView body) const;
+
+ private:
+  void on_promise_request(model::NodeId from, const ReadIndexRequest& request) const;
+
+  Environment env_;
+};
+
+}  // namespace ostraka::replica
