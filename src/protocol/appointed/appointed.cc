@@ -222,7 +222,7 @@ void Appointed::on(const PeerUnreachable& event) {
   if (Peer* peer = find(event.peer); peer != nullptr) {
     peer->is_unreachable = true;
     if (peer->log.flow == Flow::replicate) {
-      begin_probe(peer->log, peer->log.received.next());
+      peer->log.begin_probe(peer->log.received.next(), now_);
     }
     reconsider();
   }

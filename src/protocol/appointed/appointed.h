@@ -134,9 +134,6 @@ class Appointed final : public Protocol {
   // step_flow.cc
   void on(const SnapshotSent& event);
   void note_match(Peer& peer, model::LogIndex match, model::LogIndex received);
-  void begin_probe(Progress& log, model::LogIndex next) const;
-  void begin_replicate(Progress& log) const;
-  [[nodiscard]] bool is_overdue(const Progress& log, std::uint64_t answered_round) const;
   void ask_what_it_has(Peer& peer);
   void backtrack(Peer& peer, const Message& message);
   void want_snapshot(Peer& peer);

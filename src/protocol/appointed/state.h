@@ -7,8 +7,8 @@
 #include "protocol/appointed/types.h"
 #include "protocol/core/append_tokens.h"
 #include "protocol/core/event.h"
-#include "protocol/core/in_flight.h"
 #include "protocol/core/lazy_timer.h"
+#include "protocol/core/progress.h"
 #include "protocol/core/reads.h"
 #include "protocol/core/ring.h"
 
@@ -18,28 +18,6 @@
 #include <vector>
 
 namespace ostraka::protocol::appointed {
-
-enum class Flow : std::uint8_t {
-  probe,      // looking for the last entry in common: one message, then wait
-  replicate,  // sending ahead within the window
-  snapshot,   // the log no longer reaches back: waiting for SnapshotSent
-};
-
-// Another member's log as the primary sees it. match < next always.
-struct Progress {
-  Flow flow = Flow::probe;
-  bool probe_sent = false;
-  model::LogIndex probe_last;     // the last entry that the newest probe carried, or asked about
-  std::uint64_t asked_round = 0;  // newest heartbeat round when it was probed or asked last
-  base::Duration patience;        // without progress for so long, it is asked what it has
-  base::Instant moved_at;         // match or received rose, the window was empty, or it was asked
-  model::LogIndex match;          // durable there and equal to our log
-  model::LogIndex received;       // there in memory at least, and equal
-  model::LogIndex next;
-  model::LogIndex sent;  // the last entry ever sent to it in this epoch
-  base::Instant sent_at;
-  InFlight in_flight;
-};
 
 // A time of a peer's clock that it has told; heartbeats of later rounds left after it.
 struct ToldTime {

@@ -51,7 +51,7 @@ void Appointed::take_peers() {
         peer.reads_until = now_ + settings_.lease;  // by the head that handed over
         watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
       }
-      begin_probe(peer.log, log_.last().next());
+      peer.log.begin_probe(log_.last().next(), now_);
     }
   }
   std::ranges::sort(leading_.peers, {}, &Peer::id);

@@ -25,46 +25,14 @@ void Appointed::note_match(Peer& peer, model::LogIndex match, model::LogIndex re
     out_->message_refused = true;
     return;
   }
-  if (match > log.match || received > log.received) {
-    log.moved_at = now_;
-    log.patience = first_patience(settings_);
-  }
   if (match > log.match) {
-    log.match = match;
     peer.stored_at = now_;
   }
-  log.received = std::max(log.received, received);
-  log.in_flight.acknowledge(log.match);
+  log.on_acknowledged(match, received, now_, settings_);
   if (log.flow == Flow::snapshot && log.received >= log_.base()) {
-    begin_replicate(log);
+    log.begin_replicate(now_, settings_);
   }
   log.next = std::max(log.next, log.received.next());
-}
-
-void Appointed::begin_probe(Progress& log, model::LogIndex next) const {
-  log.flow = Flow::probe;
-  log.probe_sent = false;
-  log.patience = {};
-  log.next = std::max(next, log.match.next());
-  log.in_flight.clear();
-  log.moved_at = now_;
-}
-
-void Appointed::begin_replicate(Progress& log) const {
-  log.flow = Flow::replicate;
-  log.probe_sent = false;
-  log.next = log.received.next();
-  log.moved_at = now_;
-  log.patience = first_patience(settings_);
-}
-
-// Something is neither acknowledged nor rejected, and the peer answered a heartbeat that left
-// later.
-bool Appointed::is_overdue(const Progress& log, std::uint64_t answered_round) const {
-  const bool waits = log.flow == Flow::probe
-                         ? log.probe_sent
-                         : log.flow == Flow::replicate && log.received < log.next.prev();
-  return waits && answered_round > log.asked_round && now_ - log.moved_at > log.patience;
 }
 
 // A message without entries, behind all that was sent: its answer says what did not arrive.
@@ -73,10 +41,7 @@ void Appointed::ask_what_it_has(Peer& peer) {
   if (peer.counts && log.flow == Flow::replicate) {
     leading_.direct_until = now_ + settings_.election_timeout_max * kDirectTimeouts;
   }
-  log.asked_round = leading_.round;
-  log.moved_at = now_;
-  log.patience = next_patience(log.patience, settings_);
-  log.probe_last = log.next.prev();
+  log.on_asked(leading_.round, now_, settings_);
   if (log.probe_last < log_.base()) {
     want_snapshot(peer);
   } else {
@@ -86,26 +51,23 @@ void Appointed::ask_what_it_has(Peer& peer) {
 
 void Appointed::backtrack(Peer& peer, const Message& message) {
   Progress& log = peer.log;
-  // A rejection that was overtaken tells of a log that has been mended since.
-  const bool stale =
-      log.flow == Flow::probe ? message.index != log.next.prev() : message.index <= log.received;
-  if (stale || log.flow == Flow::snapshot || message.index.is_none()) {
+  if (log.is_stale_rejection(message.index) || log.flow == Flow::snapshot ||
+      message.index.is_none()) {
     return;
   }
   const model::LogIndex hint = std::min(message.hint_index, message.index.prev());
-  begin_probe(log, log_.last_at_most(hint, message.hint_term).next());
+  log.begin_probe(log_.last_at_most(hint, message.hint_term).next(), now_);
 }
 
 void Appointed::want_snapshot(Peer& peer) {
   Progress& log = peer.log;
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    begin_probe(log, log.next);
-    log.probe_sent = true;  // not there: the answer to a later heartbeat brings us back here
-    log.asked_round = leading_.round;
+    log.begin_probe(log.next, now_);
+    // Not there: the answer to a later heartbeat brings us back here.
+    log.pause_probe(leading_.round);
     return;
   }
-  log.flow = Flow::snapshot;
-  log.in_flight.clear();
+  log.begin_snapshot();
   out_->send_snapshot.push_back({peer.id, log_.base().prev()});
 }
 
@@ -116,12 +78,11 @@ void Appointed::on(const SnapshotSent& event) {
   }
   Progress& log = peer->log;
   if (event.ok) {
-    begin_probe(log, std::min(event.index, log_.last()).next());
+    log.begin_probe(std::min(event.index, log_.last()).next(), now_);
     send_directly(*peer);
   } else {
-    begin_probe(log, log.match.next());
-    log.probe_sent = true;  // not at once again: after the next heartbeat
-    log.asked_round = leading_.round;
+    log.begin_probe(log.match.next(), now_);
+    log.pause_probe(leading_.round);  // not at once again: after the next heartbeat
   }
 }
 
@@ -224,23 +185,11 @@ Message& Appointed::compose_append(model::NodeId to, model::LogIndex next) {
 }
 
 void Appointed::note_sent(Progress& log, const Message& message, const Log::Batch& batch) {
-  for (const EntryMeta& entry : message.entries) {
-    facts_.resent_bytes += entry.index <= log.sent ? entry.payload_bytes : 0;
-  }
-  log.sent = std::max(log.sent, batch.last);
+  facts_.resent_bytes += log.resent_bytes(message);
   if (log.flow == Flow::probe) {
-    log.probe_sent = true;
-    log.asked_round = leading_.round;
-    log.probe_last = batch.last;
-    return;
+    log.pause_probe(leading_.round);
   }
-  if (log.in_flight.empty()) {
-    log.moved_at = now_;
-    log.patience = first_patience(settings_);
-  }
-  log.next = batch.last.next();
-  log.in_flight.add(batch.last, batch.bytes);
-  log.sent_at = now_;
+  log.on_sent(batch.last, batch.bytes, now_, settings_);
 }
 
 }  // namespace ostraka::protocol::appointed

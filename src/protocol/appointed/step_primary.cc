@@ -86,7 +86,7 @@ void Appointed::on_append_ack(const Message& message) {
     note_match(*peer, message.index, message.hint_index);
     // An acknowledgement of what the probe carried, or asked about: the logs agree up to there.
     if (peer->log.flow == Flow::probe && peer->log.received >= peer->log.probe_last) {
-      begin_replicate(peer->log);
+      peer->log.begin_replicate(now_, settings_);
     }
   }
   if (peer->joining_since || leading_.lacks_backups) {
@@ -118,11 +118,11 @@ void Appointed::on_heartbeat_ack(const Message& message) {
     // It restarted within the epoch: what it had in memory only is gone, and it compares anew.
     if (message.hint_index.is_none() && !log.received.is_none() && log.flow == Flow::replicate) {
       log.received = log.match;
-      begin_probe(log, log.match.next());
+      log.begin_probe(log.match.next(), now_);
     }
   }
   note_match(*peer, message.index, message.hint_index);
-  if (is_overdue(log, message.context)) {
+  if (log.is_overdue(message.context, now_)) {
     ask_what_it_has(*peer);
   }
   if (peer->joining_since || leading_.lacks_backups) {

@@ -6,6 +6,16 @@
 // bound above it, must survive a restart (`at_least`), else stamps go back when this node's wall
 // clock is behind what it had heard of.
 //
+// This is the textbook clock, which the laboratory shows. The database has two other hybrid clocks
+// that cannot be built on it. Both store one integer of microseconds, with no logical part.
+//  - A shard's MVCC clock (kv::Past) is replicated state, so it must be deterministic. It follows
+//    the log time instead of a wall clock and does not tick: several writes can share a timestamp.
+//    A remote timestamp is bounded against the shard's clock, not against the local wall clock.
+//  - A leaderless write (leaderless::Stamp) takes the maximum of the wall clock, the writer's last
+//    timestamp plus one, and the record's highest timestamp plus one. It merges only the timestamps
+//    of the key that it writes, and has no bound against the wall clock: a write has to supersede
+//    what it has read, however far ahead that is.
+//
 // Source: Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks and Consistent
 // Snapshots in Globally Distributed Databases", 2014, figure 5. Units: milliseconds.
 // Threads: a value; none.

@@ -12,6 +12,7 @@ ostraka_module(
           log.cc
           membership.cc
           message.cc
+          read_index.cc
           reads.cc
           shadow_log.cc
           transfer.cc
@@ -30,7 +31,9 @@ ostraka_module(
           log.h
           membership.h
           message.h
+          progress.h
           protocol.h
+          read_index.h
           reads.h
           ring.h
           shadow_log.h
@@ -46,6 +49,8 @@ ostraka_module(
         lease_test.cc
         log_test.cc
         membership_test.cc
+        progress_test.cc
+        read_index_test.cc
         reads_test.cc
         trailing_test.cc
         transfer_test.cc)

@@ -86,9 +86,4 @@ class ForwardedReads {
   std::uint64_t context_ = 0;
 };
 
-struct Reads {
-  PendingReads pending;
-  ForwardedReads forwarded;
-};
-
 }  // namespace ostraka::protocol

@@ -29,7 +29,7 @@ MultiPaxos::MultiPaxos(model::NodeId self, const Settings& settings, const Recov
   OSTRAKA_ASSERT(applied_ >= log_.base() && applied_ <= log_.filled(),
                  "the applied index lies outside the log");
   // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
-  parts_.reads.forwarded.start_numbers_at(prng_.next() >> 1);
+  reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
   parts_.question = prng_.next() >> 1;
   told_.apply_upto = applied_;
@@ -197,7 +197,7 @@ void MultiPaxos::on_heartbeat_timer() {
     send_heartbeats();
     repeat_transfer();
     send_to_all();
-    advance_reads();
+    reads_.advance();
   }
   repeat_prepares();
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
@@ -205,10 +205,9 @@ void MultiPaxos::on_heartbeat_timer() {
 
 void MultiPaxos::on_deadline_timer() {
   parts_.deadlines.fired();
-  expire_reads();
+  reads_.expire(now_);
   parts_.transfer.expire(now_, leader_, *out_);
-  arm_deadline(parts_.reads.pending.deadline());
-  arm_deadline(parts_.reads.forwarded.deadline());
+  reads_.arm_deadlines();
   arm_deadline(parts_.transfer.deadline());
 }
 

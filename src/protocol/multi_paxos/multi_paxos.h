@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "model/ids.h"
 #include "protocol/core/protocol.h"
+#include "protocol/core/read_index.h"
 #include "protocol/core/told.h"
 #include "protocol/core/transfer.h"
 #include "protocol/multi_paxos/internal/slot_log.h"
@@ -31,7 +32,7 @@ namespace ostraka::protocol::multi_paxos {
 // The quorums fit so many voters, and the window is possible.
 [[nodiscard]] bool is_usable(const Tuning& tuning, std::size_t voters);
 
-class MultiPaxos final : public Protocol {
+class MultiPaxos final : public Protocol, private ReadIndexHost {
  public:
   // `started` is the node's monotonic clock now: a node that may have made a promise before a
   // restart keeps it for a full lease from then. Requires is_usable(tuning, voters) for the
@@ -71,7 +72,7 @@ class MultiPaxos final : public Protocol {
   bool follow(const Message& message);
   void on_heartbeat_timer();
   void on_deadline_timer();
-  void arm_deadline(base::Instant deadline) { parts_.deadlines.arm(deadline, *out_); }
+  void arm_deadline(base::Instant deadline) override { parts_.deadlines.arm(deadline, *out_); }
   void finish();
   void open_append() { durability_.writes.open(out_->append); }
   void write(const EntryMeta& entry, std::shared_ptr<const model::Configuration> configuration);
@@ -84,7 +85,7 @@ class MultiPaxos final : public Protocol {
   [[nodiscard]] model::LogIndex durable_upto() const;
   Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
   Message& compose(model::NodeId to, MessageKind kind);
-  void fail(RequestId id, base::ErrorCode code);
+  void fail(RequestId id, base::ErrorCode code) override;
   void refuse(const Message& message);
   void trace(TraceKind kind, std::uint64_t a, std::uint64_t b = 0, std::uint64_t c = 0);
   [[nodiscard]] bool is_leader() const { return role_ == Role::leader; }
@@ -153,8 +154,6 @@ class MultiPaxos final : public Protocol {
   [[nodiscard]] static bool has_accepted(const Peer& peer, model::LogIndex slot);
   [[nodiscard]] bool needs_no(const Peer& peer, model::LogIndex slot) const;
   void begin_probe(Peer& peer, model::LogIndex next);
-  void begin_replicate(Peer& peer);
-  [[nodiscard]] bool is_overdue(const Peer& peer, std::uint64_t answered_round) const;
   void ask(Peer& peer);
   [[nodiscard]] bool may_wait(const Peer& peer);
   void send_slots(Peer& peer);
@@ -174,13 +173,14 @@ class MultiPaxos final : public Protocol {
   void on(const ReadBarrier& event);
   void on_read_request(const Message& message);
   void on_read_ack(const Message& message);
-  void queue_read(const PendingRead& read);
-  void advance_reads();
-  void answer_read(const PendingRead& read, model::LogIndex index);
-  void refuse_read(const PendingRead& read, base::ErrorCode code);
-  void fail_pending_reads(base::ErrorCode code);
-  void fail_forwarded_reads();
-  void expire_reads();
+  [[nodiscard]] bool knows_commit_index() const override;
+  [[nodiscard]] bool has_read_lease() const override;
+  [[nodiscard]] std::uint64_t confirmed_round() const override;
+  [[nodiscard]] std::uint64_t start_read_round() override;
+  [[nodiscard]] model::LogIndex match_of(model::NodeId node) const override;
+  Message& compose_read_request(model::NodeId to) override;
+  Message& compose_read_reply(model::NodeId to) override;
+  void complete_read(RequestId id, model::LogIndex index) override;
   void update_lease();
   [[nodiscard]] bool has_recovered() const;
   [[nodiscard]] base::Instant quorum_heard() const;
@@ -247,12 +247,12 @@ class MultiPaxos final : public Protocol {
     Election election;
     LeasePromise promise;
     Leading leading;
-    Reads reads;
     LazyTimer deadlines{kDeadlineTimer};  // of reads and of a transfer
     LazyTimer trailing{kTrailingTimer};   // of peers that no commit waits for
     Transfer transfer;
     std::uint64_t question = 0;  // newest number given to a probe or question
   } parts_;
+  ReadIndex reads_{*this};
   mutable std::vector<std::uint64_t> scratch_;  // for quorum_value
 };
 

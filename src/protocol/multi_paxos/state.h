@@ -8,9 +8,8 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/election.h"
 #include "protocol/core/event.h"
-#include "protocol/core/in_flight.h"
 #include "protocol/core/lazy_timer.h"
-#include "protocol/core/reads.h"
+#include "protocol/core/progress.h"
 #include "protocol/core/ring.h"
 #include "protocol/multi_paxos/types.h"
 
@@ -21,12 +20,6 @@
 namespace ostraka::protocol::multi_paxos {
 
 enum class Answer : std::uint8_t { open, granted, refused };
-
-enum class Flow : std::uint8_t {
-  probe,      // what the peer has is not known: one message, then wait
-  replicate,  // sending ahead within the window
-  snapshot,   // the log no longer reaches back: waiting for SnapshotSent
-};
 
 // Whose quorum decides. While a change waits for its slot both sets of voters are known.
 enum class Electorate : std::uint8_t { incoming, outgoing, both };
@@ -39,7 +32,7 @@ struct SlotRange {
 };
 
 // One member of the configuration in use, this node included.
-struct Peer {
+struct Peer : Progress {
   model::NodeId id;
   bool incoming = false;         // in `voters`
   bool outgoing = false;         // in `voters_outgoing`
@@ -49,29 +42,17 @@ struct Peer {
   bool promised = false;        // its whole report is here
   model::LogIndex report_next;  // the first slot that it has not told of
 
-  // The rest belongs to the leader.
-  Flow flow = Flow::probe;
-  bool probe_sent = false;        // a probe is out: wait for its answer
-  std::uint64_t question = 0;     // number of the newest probe or question; 0 = answered
-  model::LogIndex asked_upto;     // the last slot that was sent before it
-  std::uint64_t asked_round = 0;  // newest heartbeat round when it was probed or asked last
-  base::Duration patience;        // without progress for so long, it is asked what it has
-  model::LogIndex match;          // every slot up to here is durable there at this ballot or chosen
-  std::vector<SlotRange> beyond;  // rising; accepted behind a gap behind `match`
-  model::LogIndex received;       // there in memory at least, without a gap
+  // The rest, like the Progress, belongs to the leader. Every slot up to `match` is durable on the
+  // peer at this ballot, or chosen; `received` has no gap.
+  std::uint64_t question = 0;        // number of the newest probe or question; 0 = answered
+  std::vector<SlotRange> beyond;     // rising; accepted behind a gap behind `match`
   std::uint64_t received_round = 0;  // newest heartbeat round when it told of `received`
-  model::LogIndex next;              // the next slot to send
-  model::LogIndex sent;              // the last slot ever sent to it by this leader
-  InFlight in_flight;
-  base::Instant sent_at;  // last time that entries went to it
-  base::Instant heard;    // last answer
-  // last time that match or received rose, the window was empty, or it was asked
-  base::Instant progress;
-  base::Instant lease_stamp;  // send time of the newest heartbeat that it promised on
-  std::uint64_t round = 0;    // newest heartbeat round that it confirmed
-  model::LogIndex applied;    // as it said with its newest heartbeat_ack
-  bool disk_full = false;     // likewise
-  bool unfit = false;         // to lead; likewise
+  base::Instant heard;               // last answer
+  base::Instant lease_stamp;         // send time of the newest heartbeat that it promised on
+  std::uint64_t round = 0;           // newest heartbeat round that it confirmed
+  model::LogIndex applied;           // as it said with its newest heartbeat_ack
+  bool disk_full = false;            // likewise
+  bool unfit = false;                // to lead; likewise
 };
 
 struct Election {

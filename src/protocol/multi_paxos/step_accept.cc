@@ -270,14 +270,14 @@ void MultiPaxos::on_heartbeat_ack(const Message& message) {
   note_match(*peer, message.index, message.hint_index);
   advance_commit();
   if (peer = find(message.from); peer != nullptr && is_leader()) {
-    if (is_overdue(*peer, message.context)) {
+    if (peer->is_overdue(message.context, now_)) {
       ask(*peer);
     }
     send_slots(*peer);
     advance_transfer();
   }
   extend();
-  advance_reads();
+  reads_.advance();
 }
 
 void MultiPaxos::send_heartbeats() {
@@ -336,7 +336,7 @@ void MultiPaxos::advance_commit() {
     parts_.leading.uncommitted_bytes -= log_.bytes_at(slot) + kEntryOverheadBytes;
   }
   commit_to(upto);
-  advance_reads();
+  reads_.advance();
 }
 
 // For golden logs only: a slot that is chosen before the one ahead of it.

@@ -79,7 +79,7 @@ void MultiPaxos::start_pre_prepare() {
   leader_ = {};
   ++parts_.election.campaign;
   restart_election_period();
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   for (Peer& peer : peers_) {
     peer.answer = peer.id == self_ ? Answer::granted : Answer::open;
     if (peer.id != self_ && (peer.incoming || peer.outgoing)) {
@@ -136,7 +136,7 @@ void MultiPaxos::start_phase1(const Message* timeout_now) {
   parts_.election.recorded = {};
   parts_.election.best = {};
   restart_election_period();
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   for (Peer& peer : peers_) {
     peer.answer = Answer::open;
     peer.promised = false;
@@ -197,14 +197,14 @@ void MultiPaxos::become_follower(model::NodeId leader) {
   if (new_leader) {
     parts_.election.leader_unreachable = false;
     parts_.election.heard_leader = now_;
-    fail_forwarded_reads();
+    reads_.fail_forwarded();
     parts_.transfer.settle(leader_, hard_.term, *out_);
   }
   restart_election_period();
 }
 
 void MultiPaxos::leave_leadership() {
-  fail_pending_reads(base::ErrorCode::no_leader);
+  reads_.fail_pending();
   if (parts_.leading.change) {
     fail(*parts_.leading.change, base::ErrorCode::unknown_outcome);
   }

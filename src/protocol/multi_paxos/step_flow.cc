@@ -20,8 +20,7 @@ void MultiPaxos::note_match(Peer& peer, model::LogIndex match, model::LogIndex r
   match = std::min(match, proposed);
   received = std::min(std::max(match, received), proposed);
   if (match > peer.match || received > peer.received) {
-    peer.progress = now_;
-    peer.patience = first_patience(settings_);
+    peer.restart_timeout(now_, settings_);
   }
   peer.match = std::max(peer.match, match);
   if (received > peer.received) {
@@ -34,7 +33,7 @@ void MultiPaxos::note_match(Peer& peer, model::LogIndex match, model::LogIndex r
   }
   peer.in_flight.acknowledge(peer.match);
   if (peer.flow == Flow::snapshot && peer.received >= log_.base()) {
-    begin_replicate(peer);
+    peer.begin_replicate(now_, settings_);
   }
   if (peer.flow == Flow::replicate) {
     peer.next = std::max(peer.next, peer.received.next());
@@ -85,40 +84,20 @@ void MultiPaxos::take_answer(Peer& peer, const Message& message) {
   peer.question = 0;
   const model::LogIndex received = std::min(message.hint_index, parts_.leading.proposed);
   if (peer.flow == Flow::snapshot ||
-      (peer.flow == Flow::replicate && received >= peer.asked_upto)) {
+      (peer.flow == Flow::replicate && received >= peer.probe_last)) {
     return;
   }
   peer.received = received;
   peer.received_round = parts_.leading.round;
   peer.in_flight.clear();
-  begin_replicate(peer);
-}
-
-void MultiPaxos::begin_replicate(Peer& peer) {
-  peer.flow = Flow::replicate;
-  peer.probe_sent = false;
-  peer.next = peer.received.next();
-  peer.progress = now_;
-  peer.patience = first_patience(settings_);
-}
-
-// Something that was sent is not acknowledged, and the peer is there: it answered a heartbeat that
-// left later.
-bool MultiPaxos::is_overdue(const Peer& peer, std::uint64_t answered_round) const {
-  const bool waits = peer.flow == Flow::probe
-                         ? peer.probe_sent
-                         : peer.flow == Flow::replicate && peer.received < peer.next.prev();
-  return waits && answered_round > peer.asked_round && now_ - peer.progress > peer.patience;
+  peer.begin_replicate(now_, settings_);
 }
 
 // Slow, or lost? A message without slots, in the same stream behind everything that was sent, is
 // answered by what arrived. Nothing is repeated before that.
 void MultiPaxos::ask(Peer& peer) {
-  peer.asked_round = parts_.leading.round;
-  peer.progress = now_;
-  peer.patience = next_patience(peer.patience, settings_);
+  peer.on_asked(parts_.leading.round, now_, settings_);
   peer.question = ++parts_.question;
-  peer.asked_upto = peer.next.prev();
   Message& message = compose(peer.id, MessageKind::accept);
   message.commit = commit_;
   message.context = peer.question;
@@ -126,13 +105,9 @@ void MultiPaxos::ask(Peer& peer) {
 }
 
 void MultiPaxos::begin_probe(Peer& peer, model::LogIndex next) {
-  peer.flow = Flow::probe;
-  peer.probe_sent = false;
+  peer.begin_probe(next, now_);
+  peer.next = next;  // may be at or below `match`
   peer.question = 0;
-  peer.patience = {};
-  peer.next = next;
-  peer.in_flight.clear();
-  peer.progress = now_;
 }
 
 void MultiPaxos::send_to_all() {
@@ -160,8 +135,7 @@ void MultiPaxos::send_slots(Peer& peer) {
   while (peer.flow != Flow::snapshot) {
     if (peer.flow == Flow::probe) {
       if (!peer.probe_sent) {
-        peer.probe_sent = true;
-        peer.asked_round = parts_.leading.round;
+        peer.pause_probe(parts_.leading.round);
         send_accept(peer);
       }
       return;
@@ -192,13 +166,7 @@ void MultiPaxos::send_accept(Peer& peer) {
     message.behind_entries = true;
     return;
   }
-  if (peer.in_flight.empty()) {
-    peer.progress = now_;
-    peer.patience = first_patience(settings_);
-  }
-  peer.next = message.entries.back().index.next();
-  peer.in_flight.add(peer.next.prev(), bytes);
-  peer.sent_at = now_;
+  peer.on_sent(message.entries.back().index, bytes, now_, settings_);
 }
 
 // As many slots as one message takes, without those that the peer has accepted.

@@ -3,14 +3,13 @@
 // Whoever wants to lead needs promises of a quorum of phase 1, and every quorum of phase 2 meets
 // it: a quorum of phase 2 that answers a round at this ballot has promised nobody else before, and
 // one that answered a heartbeat refuses every other candidate for a while (protocol/core/lease.h).
-// What waits, on either side, is kept in protocol/core/reads.h.
+// The read-index protocol is in protocol/core/read_index.h.
 #include "base/planted_bug.h"
 #include "protocol/core/lease.h"
 #include "protocol/multi_paxos/internal/quorum_value.h"
 #include "protocol/multi_paxos/multi_paxos.h"
 
 #include <algorithm>
-#include <optional>
 
 namespace ostraka::protocol::multi_paxos {
 
@@ -44,125 +43,58 @@ bool MultiPaxos::lease_covers(base::Instant now) const {
 void MultiPaxos::on(const ReadBarrier& event) {
   const base::Instant deadline = read_deadline(now_, settings_);
   if (is_leader()) {
-    queue_read({.id = event.id, .deadline = deadline});
-    return;
+    reads_.add({.id = event.id, .deadline = deadline});
+  } else {
+    reads_.forward(event.id, leader_, deadline);
   }
-  if (leader_.is_none()) {
-    fail(event.id, base::ErrorCode::no_leader);
-    return;
-  }
-  const std::optional<std::uint64_t> context = parts_.reads.forwarded.add(event.id, deadline);
-  if (!context) {
-    fail(event.id, base::ErrorCode::busy);
-    return;
-  }
-  arm_deadline(deadline);
-  compose(leader_, MessageKind::read_request).context = *context;
 }
 
 void MultiPaxos::on_read_request(const Message& message) {
   const PendingRead read = read_asked_by(message, read_deadline(now_, settings_));
   if (is_leader()) {
-    queue_read(read);
+    reads_.add(read);
   } else {
-    refuse_read(read, base::ErrorCode::no_leader);
+    reads_.refuse(read, base::ErrorCode::no_leader);
   }
-}
-
-void MultiPaxos::queue_read(const PendingRead& read) {
-  if (lease_covers(now_)) {
-    answer_read(read, commit_);
-    return;
-  }
-  if (!parts_.reads.pending.add(read)) {
-    refuse_read(read, base::ErrorCode::busy);
-    return;
-  }
-  arm_deadline(read.deadline);
-  advance_reads();
-}
-
-// Answers what a quorum has confirmed since it was asked, then starts one round for the rest.
-void MultiPaxos::advance_reads() {
-  PendingReads& pending = parts_.reads.pending;
-  // A fresh leader does not know yet what is chosen: its reads wait.
-  if (pending.empty() || !has_recovered()) {
-    return;
-  }
-  for (;;) {
-    const std::uint64_t confirmed = quorum_value(
-        electorate_now(), Phase::two,
-        [this](const Peer& peer) { return peer.id == self_ ? parts_.leading.round : peer.round; });
-    const bool leased = lease_covers(now_);
-    while (const auto read = pending.take_ready(leased, confirmed)) {
-      answer_read(*read, leased ? commit_ : read->index);
-    }
-    if (!pending.wants_round()) {
-      return;
-    }
-    send_heartbeats();
-    pending.begin_round(parts_.leading.round, commit_);
-    trace(TraceKind::read_round, parts_.leading.round, pending.size());
-  }
-}
-
-void MultiPaxos::answer_read(const PendingRead& read, model::LogIndex index) {
-  if (read.origin.is_none()) {
-    out_->reads.push_back({read.id, index});
-    return;
-  }
-  Message& answer = compose(read.origin, MessageKind::read_ack);
-  answer.context = read.context;
-  answer.index = index;
-  const Peer* peer = find(read.origin);
-  answer.commit = peer == nullptr ? model::LogIndex{} : std::min(commit_, peer->match);
-}
-
-void MultiPaxos::refuse_read(const PendingRead& read, base::ErrorCode code) {
-  if (read.origin.is_none()) {
-    fail(read.id, code);
-    return;
-  }
-  Message& answer = compose(read.origin, MessageKind::read_ack);
-  answer.context = read.context;
-  answer.reject = true;
 }
 
 void MultiPaxos::on_read_ack(const Message& message) {
-  if (message.from != leader_) {
-    return;
-  }
-  const std::optional<RequestId> id = parts_.reads.forwarded.take_answered(message.context);
-  if (!id) {
-    return;
-  }
-  if (message.reject) {
-    fail(*id, base::ErrorCode::no_leader);
-  } else {
-    out_->reads.push_back({*id, message.index});
+  if (message.from == leader_ && reads_.on_reply(message)) {
     commit_to(std::min(message.commit, stream_.prefix));  // do not wait for the next heartbeat
   }
 }
 
-void MultiPaxos::fail_pending_reads(base::ErrorCode code) {
-  while (const auto read = parts_.reads.pending.take()) {
-    refuse_read(*read, code);
-  }
+bool MultiPaxos::knows_commit_index() const { return has_recovered(); }
+
+bool MultiPaxos::has_read_lease() const { return lease_covers(now_); }
+
+std::uint64_t MultiPaxos::confirmed_round() const {
+  return quorum_value(electorate_now(), Phase::two, [this](const Peer& peer) {
+    return peer.id == self_ ? parts_.leading.round : peer.round;
+  });
 }
 
-void MultiPaxos::fail_forwarded_reads() {
-  while (const auto id = parts_.reads.forwarded.take()) {
-    fail(*id, base::ErrorCode::no_leader);
-  }
+std::uint64_t MultiPaxos::start_read_round() {
+  send_heartbeats();
+  trace(TraceKind::read_round, parts_.leading.round, reads_.pending_count());
+  return parts_.leading.round;
 }
 
-void MultiPaxos::expire_reads() {
-  while (const auto read = parts_.reads.pending.take_expired(now_)) {
-    refuse_read(*read, base::ErrorCode::no_quorum);
-  }
-  while (const auto id = parts_.reads.forwarded.take_expired(now_)) {
-    fail(*id, base::ErrorCode::no_leader);
-  }
+model::LogIndex MultiPaxos::match_of(model::NodeId node) const {
+  const Peer* peer = find(node);
+  return peer == nullptr ? model::LogIndex{} : peer->match;
+}
+
+Message& MultiPaxos::compose_read_request(model::NodeId to) {
+  return compose(to, MessageKind::read_request);
+}
+
+Message& MultiPaxos::compose_read_reply(model::NodeId to) {
+  return compose(to, MessageKind::read_ack);
+}
+
+void MultiPaxos::complete_read(RequestId id, model::LogIndex index) {
+  out_->reads.push_back({id, index});
 }
 
 }  // namespace ostraka::protocol::multi_paxos

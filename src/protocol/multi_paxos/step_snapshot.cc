@@ -11,13 +11,11 @@ namespace ostraka::protocol::multi_paxos {
 
 void MultiPaxos::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    peer.probe_sent = true;  // not there: the answer to a later heartbeat brings us back here
-    peer.flow = Flow::probe;
-    peer.asked_round = parts_.leading.round;
+    // Not there: the answer to a later heartbeat brings us back here.
+    peer.pause_probe(parts_.leading.round);
     return;
   }
-  peer.flow = Flow::snapshot;
-  peer.in_flight.clear();
+  peer.begin_snapshot();
   out_->send_snapshot.push_back({peer.id, log_.base().prev()});
   trace(TraceKind::snapshot_wanted, peer.id.value(), log_.base().value());
 }
@@ -33,8 +31,7 @@ void MultiPaxos::on(const SnapshotSent& event) {
     send_slots(*peer);
   } else {
     begin_probe(*peer, peer->received.next());
-    peer->probe_sent = true;  // not at once again: after the next heartbeat
-    peer->asked_round = parts_.leading.round;
+    peer->pause_probe(parts_.leading.round);  // not at once again: after the next heartbeat
   }
 }
 

@@ -84,7 +84,7 @@ void Raft::adopt_configuration() {
   const model::Configuration& now = configuration();
   adopt_members(peers_, now, [this](Peer& peer) {
     peer.heard = now_;
-    begin_probe(peer, log_.last().next());
+    peer.begin_probe(log_.last().next(), now_);
   });
   scratch_.reserve(2 * peers_.size());
   if (out_ == nullptr) {

@@ -25,7 +25,7 @@ Raft::Raft(model::NodeId self, const Settings& settings, const Recovered& recove
                  "the applied index lies outside the log");
   durability_.log.start_at(log_.last());
   // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
-  parts_.reads.forwarded.start_numbers_at(prng_.next() >> 1);
+  reads_.start_numbers_at(prng_.next() >> 1);
   parts_.election.campaign = prng_.next() >> 1;
   told_.apply_upto = applied_;
   const auto trace_kind = static_cast<std::uint16_t>(TraceKind::transfer);
@@ -167,16 +167,15 @@ void Raft::on_heartbeat_timer() {
   send_heartbeats();
   repeat_transfer();
   send_to_all();
-  advance_reads();
+  reads_.advance();
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
 }
 
 void Raft::on_deadline_timer() {
   parts_.deadlines.fired();
-  expire_reads();
+  reads_.expire(now_);
   parts_.transfer.expire(now_, leader_, *out_);
-  arm_deadline(parts_.reads.pending.deadline());
-  arm_deadline(parts_.reads.forwarded.deadline());
+  reads_.arm_deadlines();
   arm_deadline(parts_.transfer.deadline());
 }
 
@@ -313,7 +312,7 @@ void Raft::on(const PeerUnreachable& event) {
   if (is_leader()) {
     Peer* peer = find(event.peer);
     if (peer != nullptr && peer->id != self_ && peer->flow == Flow::replicate) {
-      begin_probe(*peer, std::max(peer->match, peer->received).next());
+      peer->begin_probe(std::max(peer->match, peer->received).next(), now_);
     }
     return;
   }

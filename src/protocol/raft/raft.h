@@ -13,6 +13,7 @@
 #include "model/ids.h"
 #include "protocol/core/log.h"
 #include "protocol/core/protocol.h"
+#include "protocol/core/read_index.h"
 #include "protocol/core/told.h"
 #include "protocol/core/transfer.h"
 #include "protocol/quorum/quorum.h"
@@ -26,7 +27,7 @@
 
 namespace ostraka::protocol::raft {
 
-class Raft final : public Protocol {
+class Raft final : public Protocol, private ReadIndexHost {
  public:
   // `started` is the node's monotonic clock now: a node that may have made a promise before a
   // restart keeps it for a full lease from then. Requires recovered.applied within the log.
@@ -58,7 +59,7 @@ class Raft final : public Protocol {
   void answer_old_term(const Message& message);
   void on_heartbeat_timer();
   void on_deadline_timer();
-  void arm_deadline(base::Instant deadline) { parts_.deadlines.arm(deadline, *out_); }
+  void arm_deadline(base::Instant deadline) override { parts_.deadlines.arm(deadline, *out_); }
   void finish();
   void open_append() { durability_.writes.open(out_->append); }
   void persist_hard_state();
@@ -67,7 +68,7 @@ class Raft final : public Protocol {
   }
   Message& compose(model::NodeId to, MessageKind kind, AppendToken behind);
   Message& compose(model::NodeId to, MessageKind kind);
-  void fail(RequestId id, base::ErrorCode code);
+  void fail(RequestId id, base::ErrorCode code) override;
   void refuse(model::NodeId from, std::uint8_t kind);
   void trace(TraceKind kind, std::uint64_t a, std::uint64_t b = 0, std::uint64_t c = 0);
   [[nodiscard]] bool is_leader() const { return role_ == Role::leader; }
@@ -124,9 +125,6 @@ class Raft final : public Protocol {
 
   // step_flow.cc
   void note_match(Peer& peer, model::LogIndex match, model::LogIndex received);
-  void begin_probe(Peer& peer, model::LogIndex next);
-  void begin_replicate(Peer& peer);
-  [[nodiscard]] bool is_overdue(const Peer& peer, std::uint64_t answered_round) const;
   void ask(Peer& peer);
   void backtrack(Peer& peer, const Message& message);
   [[nodiscard]] bool may_wait(const Peer& peer);
@@ -145,13 +143,14 @@ class Raft final : public Protocol {
   void on(const ReadBarrier& event);
   void on_read_request(const Message& message);
   void on_read_ack(const Message& message);
-  void queue_read(const PendingRead& read);
-  void advance_reads();
-  void answer_read(const PendingRead& read, model::LogIndex index);
-  void refuse_read(const PendingRead& read, base::ErrorCode code);
-  void fail_pending_reads(base::ErrorCode code);
-  void fail_forwarded_reads();
-  void expire_reads();
+  [[nodiscard]] bool knows_commit_index() const override;
+  [[nodiscard]] bool has_read_lease() const override;
+  [[nodiscard]] std::uint64_t confirmed_round() const override;
+  [[nodiscard]] std::uint64_t start_read_round() override;
+  [[nodiscard]] model::LogIndex match_of(model::NodeId node) const override;
+  Message& compose_read_request(model::NodeId to) override;
+  Message& compose_read_reply(model::NodeId to) override;
+  void complete_read(RequestId id, model::LogIndex index) override;
   void update_lease();
   [[nodiscard]] bool has_committed_in_term() const;
 
@@ -197,11 +196,11 @@ class Raft final : public Protocol {
     Election election;
     LeasePromise promise;
     Leading leading;
-    Reads reads;
     LazyTimer deadlines{kDeadlineTimer};  // of reads and of a transfer
     LazyTimer trailing{kTrailingTimer};   // of peers that no commit waits for
     Transfer transfer;
   } parts_;
+  ReadIndex reads_{*this};
   mutable std::vector<std::uint64_t> scratch_;  // for quorum_value: both electorates
 };
 

@@ -7,9 +7,8 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/election.h"
 #include "protocol/core/event.h"
-#include "protocol/core/in_flight.h"
 #include "protocol/core/lazy_timer.h"
-#include "protocol/core/reads.h"
+#include "protocol/core/progress.h"
 #include "protocol/raft/types.h"
 
 #include <cstdint>
@@ -20,34 +19,15 @@ namespace ostraka::protocol::raft {
 
 enum class Ballot : std::uint8_t { open, granted, refused };
 
-enum class Flow : std::uint8_t {
-  probe,      // looking for the last entry in common: one message, then wait
-  replicate,  // sending ahead within the window
-  snapshot,   // the log no longer reaches back: waiting for SnapshotSent
-};
-
 // One member of the configuration in use, this node included.
-struct Peer {
+struct Peer : Progress {
   model::NodeId id;
   bool incoming = false;  // in `voters`
   bool outgoing = false;  // in `voters_outgoing`
   Ballot ballot = Ballot::open;
 
-  // The rest belongs to the leader. match < next always.
-  Flow flow = Flow::probe;
-  bool probe_sent = false;        // a probe is out: wait for its acknowledgement
-  model::LogIndex probe_last;     // the last entry that the newest probe carried, or asked about
-  std::uint64_t asked_round = 0;  // newest heartbeat round when it was probed or asked last
-  base::Duration patience;        // without progress for so long, it is asked what it has
-  model::LogIndex match;          // durable there and equal to our log
-  model::LogIndex received;       // there in memory at least, and equal; >= match
-  model::LogIndex next;           // the next entry to send
-  model::LogIndex sent;           // the last entry ever sent to it by this leader
-  InFlight in_flight;
-  base::Instant sent_at;  // last time that entries went to it
-  base::Instant heard;    // last answer
-  // last time that match or received rose, the window was empty, or it was asked
-  base::Instant progress;
+  // The rest, like the Progress, belongs to the leader. match < next always.
+  base::Instant heard;        // last answer
   base::Instant lease_stamp;  // send time of the newest heartbeat that it promised on
   std::uint64_t round = 0;    // newest heartbeat round that it confirmed
   bool disk_full = false;     // as it said with its newest heartbeat_ack

@@ -93,7 +93,7 @@ void Raft::start_pre_vote() {
   for (Peer& peer : peers_) {
     peer.ballot = peer.id == self_ ? Ballot::granted : Ballot::open;
   }
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   ask_for_votes(MessageKind::pre_vote, nullptr);
   count_ballots();
 }
@@ -111,7 +111,7 @@ void Raft::start_election(const Message* timeout_now) {
   for (Peer& peer : peers_) {
     peer.ballot = Ballot::open;  // its own vote counts when it is durable
   }
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   OSTRAKA_ASSERT(timeout_now == nullptr || timeout_now->term == given_up,
                  "told to campaign by another term's leader");
   ask_for_votes(MessageKind::vote, timeout_now);
@@ -239,7 +239,7 @@ void Raft::become_leader() {
     peer.heard = now_;
     peer.disk_full = false;
     peer.unfit = false;
-    begin_probe(peer, log_.last().next());
+    peer.begin_probe(log_.last().next(), now_);
   }
   parts_.transfer.settle(leader_, hard_.term, *out_);
   send_heartbeats();
@@ -268,14 +268,14 @@ void Raft::become_follower(model::Term term, model::NodeId leader) {
   if (new_leader) {
     parts_.election.leader_unreachable = false;
     parts_.election.heard_leader = now_;
-    fail_forwarded_reads();
+    reads_.fail_forwarded();
     parts_.transfer.settle(leader_, hard_.term, *out_);
   }
   restart_election_period();
 }
 
 void Raft::leave_leadership() {
-  fail_pending_reads(base::ErrorCode::no_leader);
+  reads_.fail_pending();
   if (parts_.leading.change) {
     fail(*parts_.leading.change, base::ErrorCode::unknown_outcome);
   }

@@ -216,7 +216,7 @@ void Raft::on_append_ack(const Message& message) {
   // An acknowledgement of what the probe carried, or asked about: the logs agree up to there.
   if (peer = find(message.from); peer != nullptr && is_leader()) {
     if (peer->flow == Flow::probe && peer->received >= peer->probe_last) {
-      begin_replicate(*peer);
+      peer->begin_replicate(now_, settings_);
     }
     send_entries(*peer);
     advance_transfer();
@@ -244,17 +244,17 @@ void Raft::on_heartbeat_ack(const Message& message) {
   }
   if (forgot) {
     peer->received = peer->match;
-    begin_probe(*peer, peer->match.next());
+    peer->begin_probe(peer->match.next(), now_);
   }
   note_match(*peer, message.index, message.hint_index);
   if (peer = find(message.from); peer != nullptr && is_leader()) {
-    if (is_overdue(*peer, message.context)) {
+    if (peer->is_overdue(message.context, now_)) {
       ask(*peer);
     }
     send_entries(*peer);
     advance_transfer();
   }
-  advance_reads();
+  reads_.advance();
 }
 
 void Raft::send_heartbeats() {
@@ -290,7 +290,7 @@ void Raft::advance_commit() {
   }
   commit_ = index;
   trace(TraceKind::committed, index.value());
-  advance_reads();
+  reads_.advance();
   continue_change();
 }
 

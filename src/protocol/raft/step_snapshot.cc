@@ -10,13 +10,11 @@ namespace ostraka::protocol::raft {
 
 void Raft::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    peer.flow = Flow::probe;  // in any other flow, the caller's loop would ask again at once
-    peer.probe_sent = true;   // not there: the answer to a later heartbeat brings us back here
-    peer.asked_round = parts_.leading.round;
+    // Not there: the answer to a later heartbeat brings us back here.
+    peer.pause_probe(parts_.leading.round);
     return;
   }
-  peer.flow = Flow::snapshot;
-  peer.in_flight.clear();
+  peer.begin_snapshot();
   out_->send_snapshot.push_back({peer.id, log_.base().prev()});
   trace(TraceKind::snapshot_wanted, peer.id.value(), log_.base().value());
 }
@@ -28,12 +26,11 @@ void Raft::on(const SnapshotSent& event) {
   }
   if (event.ok) {
     peer->heard = now_;
-    begin_probe(*peer, std::min(event.index, log_.last()).next());
+    peer->begin_probe(std::min(event.index, log_.last()).next(), now_);
     send_entries(*peer);
   } else {
-    begin_probe(*peer, peer->match.next());
-    peer->probe_sent = true;  // not at once again: after the next heartbeat
-    peer->asked_round = parts_.leading.round;
+    peer->begin_probe(peer->match.next(), now_);
+    peer->pause_probe(parts_.leading.round);  // not at once again: after the next heartbeat
   }
 }
 

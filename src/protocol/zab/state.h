@@ -6,9 +6,8 @@
 #include "protocol/core/append_tokens.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
-#include "protocol/core/in_flight.h"
 #include "protocol/core/lazy_timer.h"
-#include "protocol/core/reads.h"
+#include "protocol/core/progress.h"
 #include "protocol/zab/types.h"
 
 #include <compare>
@@ -30,15 +29,10 @@ struct Vote {
   friend auto operator<=>(const Vote&, const Vote&) = default;
 };
 
-enum class Flow : std::uint8_t {
-  absent,     // no session: it has not answered new_epoch since it last looked for a leader
-  probe,      // looking for the last entry in common: one message, then wait
-  replicate,  // sending ahead within the window
-  snapshot,   // the log no longer reaches back: waiting for SnapshotSent
-};
-
 // One member of the configuration in use, this node included.
-struct Peer {
+struct Peer : Progress {
+  Peer() { flow = Flow::absent; }
+
   model::NodeId id;
   bool incoming = false;  // in `voters`
   bool outgoing = false;  // in `voters_outgoing`
@@ -51,10 +45,9 @@ struct Peer {
   std::uint32_t failures = 0;
   base::Instant suspected_until;
 
-  // The rest belongs to the leader. Of this epoch, and true for ever in it:
-  bool acked = false;     // has accepted the epoch, durably
-  bool adopted = false;   // has acknowledged NEWLEADER: history and current epoch are durable
-  model::LogIndex match;  // durable there and equal to our history
+  // The rest, like the Progress, belongs to the leader. Of this epoch, and true for ever in it:
+  bool acked = false;    // has accepted the epoch, durably
+  bool adopted = false;  // has acknowledged NEWLEADER: history and current epoch are durable
   // Of its session, which begins with follower_info:
   bool joined = false;
   bool answered = false;      // acknowledged new_epoch
@@ -63,19 +56,7 @@ struct Peer {
   std::uint64_t session = 0;  // its number for it
   model::Term accepted;       // its accepted epoch, or its last entry's if that is later
 
-  Flow flow = Flow::absent;
-  bool probe_sent = false;        // a probe is out: wait for its acknowledgement
-  model::LogIndex probe_last;     // the last entry that the newest probe carried, or asked about
-  std::uint64_t asked_round = 0;  // newest ping round when it was probed or asked last
-  base::Duration patience;        // without progress for so long, it is asked what it has
-  model::LogIndex received;       // there in memory at least, and equal; >= match
-  model::LogIndex next;           // the next entry to send; > match
-  model::LogIndex sent;           // the last entry ever sent to it by this leader
-  InFlight in_flight;
-  base::Instant sent_at;  // last time that entries went to it
-  base::Instant heard;    // last answer
-  // last time that match or received rose, the window was empty, or it was asked
-  base::Instant progress;
+  base::Instant heard;        // last answer
   base::Instant lease_stamp;  // send time of the newest ping that it promised on
   std::uint64_t round = 0;    // newest ping round that it confirmed
   bool disk_full = false;     // as it said with its newest pong

@@ -97,7 +97,7 @@ void Zab::lose_log(const Message& message) {
   durability_.ack_owed = false;
   phase_ = Phase::election;
   leader_ = {};
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   out_->log_lost = LogLost{message.from, message.hint_index, log_.last()};
   trace(TraceKind::log_lost, message.hint_index.value(), log_.last().value());
 }
@@ -191,7 +191,7 @@ void Zab::on_pong(const Message& message) {
     send_entries(*peer);
     advance_transfer();
   }
-  advance_reads();
+  reads_.advance();
 }
 
 void Zab::send_pings() {
@@ -240,7 +240,7 @@ void Zab::advance_commit() {
     commit_ = index;
     trace(TraceKind::committed, index.value());
     if (phase_ == Phase::broadcast) {
-      advance_reads();
+      reads_.advance();
       continue_change();
     }
   }

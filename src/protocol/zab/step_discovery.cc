@@ -23,7 +23,7 @@ void Zab::follow(model::NodeId leader) {
                       .ack_new_leader_owed = false,
                       .matched = {}};
   durability_.ack_owed = false;
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   election.decide_at = base::Instant::never();
   election.repeat_at = base::Instant::never();
   election.timeout = draw_election_timeout(settings_, false, prng_);
@@ -51,7 +51,7 @@ void Zab::begin_leading() {
   parts_.election.repeat_at = base::Instant::never();
   parts_.leading = Leading{};
   parts_.leading.began = now_;
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   for (Peer& peer : peers_) {
     peer.acked = false;
     peer.adopted = false;
@@ -249,7 +249,7 @@ void Zab::give_up(Reason reason) {
 // Never takes up this epoch again: the next one that it leads is later.
 void Zab::leave_leadership(Reason reason) {
   trace(TraceKind::given_up, hard_.term.value(), static_cast<std::uint64_t>(reason));
-  fail_pending_reads(base::ErrorCode::no_leader);
+  reads_.fail_pending();
   if (parts_.leading.change) {
     fail(*parts_.leading.change, base::ErrorCode::unknown_outcome);
   }

@@ -111,7 +111,7 @@ void Zab::look_for_leader() {
   parts_.following.matched = {};
   durability_.ack_owed = false;
   election.leader_unreachable = false;
-  fail_forwarded_reads();
+  reads_.fail_forwarded();
   // A server that its newest configuration leaves out is a last resort: members first.
   const bool waits = !is_voter() && !election.waited;
   election.waited = waits;

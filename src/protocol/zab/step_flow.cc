@@ -19,13 +19,7 @@ void Zab::note_match(Peer& peer, model::LogIndex match, model::LogIndex received
     refuse(peer.id, static_cast<std::uint8_t>(MessageKind::ack));
     return;
   }
-  if (match > peer.match || received > peer.received) {
-    peer.progress = now_;
-    peer.patience = first_patience(settings_);
-  }
-  peer.match = std::max(peer.match, match);
-  peer.received = std::max({peer.received, received, peer.match});
-  peer.in_flight.acknowledge(peer.match);
+  peer.on_acknowledged(match, received, now_, settings_);
   if (peer.flow == Flow::snapshot && peer.received >= log_.base()) {
     begin_probe(peer, peer.received.next());
   }
@@ -43,44 +37,27 @@ void Zab::end_session(Peer& peer) {
 }
 
 void Zab::begin_probe(Peer& peer, model::LogIndex next) {
-  peer.flow = Flow::probe;
-  peer.probe_sent = false;
+  peer.begin_probe(next, now_);
   peer.offered = false;
-  peer.patience = {};
-  peer.next = std::max(next, peer.match.next());
-  peer.in_flight.clear();
-  peer.progress = now_;
 }
 
 void Zab::begin_replicate(Peer& peer) {
-  peer.flow = Flow::replicate;
-  peer.probe_sent = false;
-  peer.next = peer.received.next();
+  peer.begin_replicate(now_, settings_);
   // A probe that carried NEWLEADER and was lost has to be offered again.
   peer.offered = peer.offered && peer.received >= parts_.leading.initial_end;
-  peer.progress = now_;
-  peer.patience = first_patience(settings_);
 }
 
 // Something that was sent is neither acknowledged nor rejected, and the peer is there: it answered
 // a ping that left later.
 bool Zab::is_overdue(const Peer& peer, std::uint64_t answered_round) const {
-  bool waits = false;
-  if (peer.flow == Flow::probe) {
-    waits = peer.probe_sent;
-  } else if (peer.flow == Flow::replicate) {
-    waits = peer.received < peer.next.prev() || !peer.introduced;
-  }
-  return waits && answered_round > peer.asked_round && now_ - peer.progress > peer.patience;
+  const bool waits = peer.awaits_answer() || (peer.flow == Flow::replicate && !peer.introduced);
+  return waits && peer.has_timed_out(answered_round, now_);
 }
 
 // Slow, or lost? A message without entries, in the same stream behind everything that was sent,
 // tells: its acknowledgement says that it all arrived, its rejection what did not.
 void Zab::ask(Peer& peer) {
-  peer.asked_round = parts_.leading.round;
-  peer.progress = now_;
-  peer.patience = next_patience(peer.patience, settings_);
-  peer.probe_last = peer.next.prev();
+  peer.on_asked(parts_.leading.round, now_, settings_);
   if (peer.probe_last < log_.base()) {
     want_snapshot(peer);
     return;
@@ -93,9 +70,8 @@ void Zab::ask(Peer& peer) {
 }
 
 void Zab::backtrack(Peer& peer, const Message& message) {
-  const bool stale =
-      peer.flow == Flow::probe ? message.index != peer.next.prev() : message.index <= peer.received;
-  if (stale || peer.flow == Flow::snapshot || peer.flow == Flow::absent) {
+  if (peer.is_stale_rejection(message.index) || peer.flow == Flow::snapshot ||
+      peer.flow == Flow::absent) {
     return;
   }
   const model::LogIndex hint = std::min(message.hint_index, message.index.prev());
@@ -132,8 +108,7 @@ void Zab::send_entries(Peer& peer) {
   while (peer.flow == Flow::probe || peer.flow == Flow::replicate) {
     if (peer.flow == Flow::probe) {
       if (!peer.probe_sent) {
-        peer.probe_sent = true;
-        peer.asked_round = parts_.leading.round;
+        peer.pause_probe(parts_.leading.round);
         send_history(peer);
       }
       return;
@@ -169,24 +144,11 @@ void Zab::send_history(Peer& peer) {
   message.log_term = log_.term_at(previous);
   message.commit = commit_;
   const Log::Batch batch = log_.copy_to(message, peer.next, settings_.max_message_bytes);
-  for (const EntryMeta& entry : message.entries) {
-    resent_bytes_ += entry.index <= peer.sent ? entry.payload_bytes : 0;
-  }
+  resent_bytes_ += peer.resent_bytes(message);
   message.kind = static_cast<std::uint8_t>(kind_for(peer, batch.last));
   // An empty one has to stay behind what was sent before, as entries do.
   message.behind_entries = message.entries.empty();
-  peer.sent = std::max(peer.sent, batch.last);
-  if (peer.flow == Flow::probe) {
-    peer.probe_last = batch.last;
-    return;
-  }
-  if (peer.in_flight.empty()) {
-    peer.progress = now_;
-    peer.patience = first_patience(settings_);
-  }
-  peer.next = batch.last.next();
-  peer.in_flight.add(batch.last, batch.bytes);
-  peer.sent_at = now_;
+  peer.on_sent(batch.last, batch.bytes, now_, settings_);
 }
 
 }  // namespace ostraka::protocol::zab

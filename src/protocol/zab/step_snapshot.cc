@@ -11,13 +11,11 @@ namespace ostraka::protocol::zab {
 
 void Zab::want_snapshot(Peer& peer) {
   if (now_ - peer.heard > settings_.election_timeout_max) {
-    peer.flow = Flow::probe;  // in any other flow, the caller's loop would ask again at once
-    peer.probe_sent = true;   // not there: the answer to a later ping brings us back here
-    peer.asked_round = parts_.leading.round;
+    // Not there: the answer to a later ping brings us back here.
+    peer.pause_probe(parts_.leading.round);
     return;
   }
-  peer.flow = Flow::snapshot;
-  peer.in_flight.clear();
+  peer.begin_snapshot();
   out_->send_snapshot.push_back({peer.id, log_.base().prev()});
   trace(TraceKind::snap, peer.id.value(), log_.base().value());
 }
@@ -33,9 +31,8 @@ void Zab::on(const SnapshotSent& event) {
     send_entries(*peer);
   } else {
     begin_probe(*peer, peer->match.next());
-    peer->probe_sent = true;  // not at once again: after the next ping
+    peer->pause_probe(parts_.leading.round);  // not at once again: after the next ping
     peer->probe_last = peer->next.prev();
-    peer->asked_round = parts_.leading.round;
   }
 }
 

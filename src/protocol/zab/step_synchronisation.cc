@@ -250,7 +250,7 @@ void Zab::open_epoch() {
   parts_.transfer.settle(known_leader(), hard_.term, *out_);
   send_pings();
   update_lease();
-  advance_reads();
+  reads_.advance();
   continue_change();
 }
 

@@ -26,7 +26,7 @@ Zab::Zab(model::NodeId self, const Settings& settings, const Recovered& recovere
                  "the applied index lies outside the log");
   durability_.log.start_at(log_.last());
   // A late answer to an earlier life must not be taken for one to this: numbers start anywhere.
-  parts_.reads.forwarded.start_numbers_at(prng_.next() >> 1);
+  reads_.start_numbers_at(prng_.next() >> 1);
   parts_.following.session = prng_.next() >> 1;
   told_.apply_upto = applied_;
   const auto trace_kind = static_cast<std::uint16_t>(TraceKind::transfer);
@@ -188,17 +188,16 @@ void Zab::on_heartbeat_timer() {
     }
     send_pings();
     send_to_all();
-    advance_reads();
+    reads_.advance();
   }
   out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
 }
 
 void Zab::on_deadline_timer() {
   parts_.deadlines.fired();
-  expire_reads();
+  reads_.expire(now_);
   parts_.transfer.expire(now_, known_leader(), *out_);
-  arm_deadline(parts_.reads.pending.deadline());
-  arm_deadline(parts_.reads.forwarded.deadline());
+  reads_.arm_deadlines();
   arm_deadline(parts_.transfer.deadline());
 }
 

@@ -15,6 +15,7 @@
 #include "model/ids.h"
 #include "protocol/core/log.h"
 #include "protocol/core/protocol.h"
+#include "protocol/core/read_index.h"
 #include "protocol/core/told.h"
 #include "protocol/core/transfer.h"
 #include "protocol/quorum/quorum.h"
@@ -28,7 +29,7 @@
 
 namespace ostraka::protocol::zab {
 
-class Zab final : public Protocol {
+class Zab final : public Protocol, private ReadIndexHost {
  public:
   // `started` is the node's monotonic clock now: a node that may have made a promise before a
   // restart keeps it for a full lease from then. Requires recovered.applied within the log.
@@ -60,7 +61,7 @@ class Zab final : public Protocol {
   bool settle_epoch(const Message& message);
   void on_heartbeat_timer();
   void on_deadline_timer();
-  void arm_deadline(base::Instant deadline) { parts_.deadlines.arm(deadline, *out_); }
+  void arm_deadline(base::Instant deadline) override { parts_.deadlines.arm(deadline, *out_); }
   void finish();
   void open_append() { durability_.writes.open(out_->append); }
   void persist_hard_state();
@@ -68,7 +69,7 @@ class Zab final : public Protocol {
     return durability_.writes.is_durable(token);
   }
   Message& compose(model::NodeId to, MessageKind kind);
-  void fail(RequestId id, base::ErrorCode code);
+  void fail(RequestId id, base::ErrorCode code) override;
   [[nodiscard]] base::ErrorCode not_leading() const;
   void refuse(model::NodeId from, std::uint8_t kind);
   void trace(TraceKind kind, std::uint64_t a, std::uint64_t b = 0, std::uint64_t c = 0);
@@ -182,13 +183,14 @@ class Zab final : public Protocol {
   void on(const ReadBarrier& event);
   void on_sync(const Message& message);
   void on_sync_ack(const Message& message);
-  void queue_read(const PendingRead& read);
-  void advance_reads();
-  void answer_read(const PendingRead& read, model::LogIndex index);
-  void refuse_read(const PendingRead& read, base::ErrorCode code);
-  void fail_pending_reads(base::ErrorCode code);
-  void fail_forwarded_reads();
-  void expire_reads();
+  [[nodiscard]] bool knows_commit_index() const override;
+  [[nodiscard]] bool has_read_lease() const override;
+  [[nodiscard]] std::uint64_t confirmed_round() const override;
+  [[nodiscard]] std::uint64_t start_read_round() override;
+  [[nodiscard]] model::LogIndex match_of(model::NodeId node) const override;
+  Message& compose_read_request(model::NodeId to) override;
+  Message& compose_read_reply(model::NodeId to) override;
+  void complete_read(RequestId id, model::LogIndex index) override;
   void update_lease();
 
   // step_transfer.cc
@@ -232,11 +234,11 @@ class Zab final : public Protocol {
     Promise promise;
     Following following;
     Leading leading;
-    Reads reads;
     LazyTimer deadlines{kDeadlineTimer};  // of reads and of a transfer
     LazyTimer trailing{kTrailingTimer};   // of peers that no commit waits for
     Transfer transfer;
   } parts_;
+  ReadIndex reads_{*this};
   mutable std::vector<std::uint64_t> scratch_;  // for quorum_value: both electorates
 };
 
