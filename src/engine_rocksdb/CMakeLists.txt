@@ -2,9 +2,9 @@ ostraka_module(
   NAME engine_rocksdb
   LAYER 2
   SOURCES engine_rocksdb.cc
-          internal/background.cc
+          compaction/compaction_tuner.cc
+          compaction/write_load.cc
           internal/batch.cc
-          internal/blob_garbage.cc
           internal/checked_iterator.cc
           internal/crc32c.cc
           internal/damage.cc
@@ -25,7 +25,9 @@ ostraka_module(
           internal/tables.cc
           internal/verify.cc
   HEADERS engine_rocksdb.h
-  INTERNAL_HEADERS internal/batch.h
+  INTERNAL_HEADERS compaction/compaction_tuner.h
+                   compaction/write_load.h
+                   internal/batch.h
                    internal/checked_iterator.h
                    internal/crc32c.h
                    internal/damage.h

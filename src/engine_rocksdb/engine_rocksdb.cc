@@ -44,7 +44,8 @@ RocksEngine::RocksEngine(Location location, port::Executor& executor, const Opti
       merge_again_(executor.make_timer([this] {
         lacks_room_ = false;
         set_merging(true);
-      })) {}
+      })),
+      load_(options_.rest_interval) {}
 
 RocksEngine::~RocksEngine() {
   anchor_->engine = nullptr;
@@ -99,6 +100,51 @@ std::unique_ptr<port::EngineWrite> RocksEngine::begin_write(port::WriteBatch& ba
         const Database::Use use(*database);
         return use ? database->write(native) : base::Status(ended());
       });
+}
+
+void RocksEngine::watch_writes(const Batch& batch) {
+  load_.add(batch);
+  removed_ = removed_ || batch.removes();
+  // Faster at once, slower only when the interval has shown it.
+  const std::int64_t wanted = load_.wanted_pace();
+  if (wanted > pace()) {
+    database_->pace().SetBytesPerSecond(wanted);
+  }
+  if (!watching_) {
+    watching_ = true;
+    rest_->arm(executor_.now() + options_.rest_interval);
+  }
+}
+
+void RocksEngine::look_at_writes() {
+  const bool resting = load_.is_light();
+  // Also when nothing follows a load. An engine at rest is looked at again after its next write.
+  watching_ = !resting;
+  if (watching_) {
+    rest_->arm(executor_.now() + options_.rest_interval);
+  }
+  const std::int64_t wanted = load_.wanted_pace();
+  load_.begin_interval();
+  if (health_ != Health::good || !location_.compactions) {
+    return;
+  }
+  executor_.run_blocking(
+      options_.lane,
+      [database = database_, resting, wanted, ranges = load_.take_removed(resting || lacks_room_)] {
+        if (const Database::Use use(*database); use) {
+          CompactionTuner& tuner = database->compaction();
+          const bool behind = tuner.look_at_level0(resting);
+          database->pace().SetBytesPerSecond(behind ? kBackgroundPaceMax : wanted);
+          tuner.look_at_blob_garbage(port::Family::data);
+          tuner.look_at_blob_garbage(port::Family::history);
+          if (!database->damage().text().empty()) {
+            tuner.set_merging(false);
+          } else {
+            tuner.look_at_removed(ranges);
+          }
+        }
+      },
+      [] {});
 }
 
 base::Result<bool> RocksEngine::get(port::Family family, base::ByteView key, std::string& value,
@@ -176,7 +222,7 @@ void RocksEngine::flush(OnFlushed on_flushed) {
         const Database::Use use(*database);
         *outcome = use ? flush_all(*database) : base::Status(ended());
         if (outcome->has_value() && merges && room_at(database->location().root).is_short()) {
-          database->merge_now();
+          database->compaction().merge_now();
         }
       },
       [anchor = anchor_, database = database_, outcome, done = std::move(on_flushed)]() mutable {

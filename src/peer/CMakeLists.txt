@@ -4,9 +4,9 @@ ostraka_module(
   SOURCES
     internal/certificate.cc
     internal/handshake.cc
+    internal/outgoing_calls.cc
     internal/refusal_log.cc
     internal/session.cc
-    internal/transport_calls.cc
     internal/transport_impl.cc
     internal/transport_links.cc
     metrics.cc
@@ -16,6 +16,7 @@ ostraka_module(
   INTERNAL_HEADERS
     internal/certificate.h
     internal/handshake.h
+    internal/outgoing_calls.h
     internal/refusal_log.h
     internal/session.h
     internal/transport_impl.h

@@ -7,12 +7,11 @@ ostraka_module(
     internal/entry_reader.cc
     internal/log_stream.cc
     internal/log_stream_batch.cc
-    internal/log_stream_read.cc
-    internal/log_stream_space.cc
     internal/recovery.cc
     internal/segment_pool.cc
     internal/segment_reader.cc
     internal/shard_log.cc
+    internal/stream_reader.cc
     wal.cc
   HEADERS
     data_directory.h
@@ -26,6 +25,8 @@ ostraka_module(
     internal/segment_pool.h
     internal/segment_reader.h
     internal/shard_log.h
+    internal/stream_reader.h
+    internal/stream_shard.h
   DEPS base codec model port protocol/core
   EXTERNAL fmt::fmt
   TESTS

@@ -118,7 +118,8 @@ base::Result<std::shared_ptr<Database>> Database::open(const Location& location,
   families.reserve(kFamilies.size());
   for (const port::Family family : kFamilies) {
     families.emplace_back(name_of(family), family_options(database->options_, family));
-    families.back().options.table_properties_collector_factories.push_back(database->removed_);
+    families.back().options.table_properties_collector_factories.push_back(
+        database->compaction_.removed_ranges());
   }
   rocksdb::DB* db = nullptr;
   const auto status = rocksdb::DB::Open(database->options_, location.root + "/" + options.folder,

@@ -6,10 +6,10 @@
 #pragma once
 
 #include "base/result.h"
+#include "engine_rocksdb/compaction/compaction_tuner.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/damage.h"
 #include "engine_rocksdb/internal/pace.h"
-#include "engine_rocksdb/internal/removed_ranges.h"
 #include "engine_rocksdb/internal/table_boundaries.h"
 #include "port/engine.h"
 
@@ -123,6 +123,7 @@ class Database {
   [[nodiscard]] Listener& listener() { return *listener_; }
   [[nodiscard]] Damage& damage() { return *damage_; }
   [[nodiscard]] Pace& pace() { return *pace_; }
+  [[nodiscard]] CompactionTuner& compaction() { return compaction_; }
 
   [[nodiscard]] TableBoundaries::Keys table_boundaries(port::Family family) {
     return boundaries_.of(*db_, handle(family), listener_->tables_version());
@@ -136,27 +137,6 @@ class Database {
   // Whether RocksDB holds writes back or refuses them. Asked each time: it tells only changes, and
   // a database may be opened in that state.
   [[nodiscard]] bool stalled();
-
-  // How many files may lie at level 0, by what lies there and whether few writes come. Returns
-  // whether flushes or merges have not kept up with what is written. On the lane of Options.
-  [[nodiscard]] bool look_at_level0(bool resting);
-
-  // Before an ingest: what it adds to level 0 starts no merge. While the database is in use.
-  void expect_ingest();
-
-  // Has the space of overwritten large values given back, when there is much of it. On the lane of
-  // Options, while the database is in use.
-  void look_at_blob_garbage(port::Family family);
-
-  // Has those merged away that held much. On the lane of Options, while the database is in use.
-  void look_at_removed(const std::vector<port::FamilyRange>& ranges);
-
-  // A merge that cannot end is begun again each second, so it is told not to. On the lane of
-  // Options.
-  void set_merging(bool merges);
-  // Merges what there is, however few files that are: what was removed or overwritten gives its
-  // room back. On the lane of Options.
-  void merge_now();
 
   // Reactor only.
   void add(Iterator& iterator) { iterators_.push_back(&iterator); }
@@ -180,11 +160,10 @@ class Database {
   const std::shared_ptr<Damage> damage_;
   const std::shared_ptr<Listener> listener_;  // shared with RocksDB
   const std::shared_ptr<Pace> pace_;          // shared with RocksDB
-  const std::shared_ptr<RemovedRanges> removed_ = std::make_shared<RemovedRanges>();  // the same
+  CompactionTuner compaction_{*this};
   const rocksdb::Options options_;
   const std::uint64_t epoch_;
   std::shared_mutex use_;
-  std::atomic<int> ingested_files_ = 0;  // of a family at level 0, about
   std::unique_ptr<rocksdb::DB> db_;
   std::vector<rocksdb::ColumnFamilyHandle*> handles_;
   TableBoundaries boundaries_;

@@ -119,7 +119,7 @@ rocksdb::Options make_options(const Location& location, const Options& options,
   set_memory(to, options);
   set_compaction(to, options);
   to.disable_auto_compactions = !location.compactions || !merges;
-  to.rate_limiter = std::move(pace);  // how fast is decided in background.cc, by what is written
+  to.rate_limiter = std::move(pace);  // how fast is decided in WriteLoad, by what is written
   set_disk_manners(to);
   set_formats(to);
   set_housekeeping(to);
@@ -139,7 +139,7 @@ rocksdb::ColumnFamilyOptions family_options(const rocksdb::Options& options, por
     // each would be read with every key beside it.
     to.enable_blob_files = true;
     to.min_blob_size = kBlobBytesMin;
-    to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, at each merge (blob_garbage.cc)
+    to.blob_garbage_collection_age_cutoff = 0.5;  // of the files, at each merge (CompactionTuner)
   }
   if (family == port::Family::history && options.write_buffer_size >= kFilteredBufferMin) {
     // Each new element is looked for first. Smaller than above: an idle node has it, too.

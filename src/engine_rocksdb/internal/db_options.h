@@ -14,11 +14,11 @@ namespace ostraka::engine_rocksdb {
 
 inline constexpr int kWriteBuffers = 5;
 // Level 0 is merged with all of the next level: not before it is worth it. Reads skip most of its
-// files by their filters, and when few writes come there are fewer (background.cc).
+// files by their filters, and when few writes come there are fewer (CompactionTuner).
 inline constexpr int kLevel0Files = 8;
 inline constexpr int kLevel0FilesResting = 2;
 inline constexpr int kLevel0FilesSmall = 20;  // when they are tiny
-// Values from here on lie beside the tables (blob_garbage.cc).
+// Values from here on lie beside the tables (CompactionTuner).
 inline constexpr std::uint64_t kBlobBytesMin = std::uint64_t{64} << 10;
 [[nodiscard]] constexpr bool has_blobs(port::Family family) {
   return family == port::Family::data || family == port::Family::history;

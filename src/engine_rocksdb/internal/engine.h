@@ -1,6 +1,7 @@
 // The RocksDB engine: the reactor's side, and recovery after a background error.
 #pragma once
 
+#include "engine_rocksdb/compaction/write_load.h"
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "engine_rocksdb/internal/database.h"
 #include "port/engine.h"
@@ -53,7 +54,7 @@ class RocksEngine final : public port::Engine {
   [[nodiscard]] port::EngineStats stats() override;
   [[nodiscard]] std::uint64_t approximate_bytes(const port::FamilyRange& range) override;
   [[nodiscard]] std::uint64_t epoch() const override { return epoch_; }
-  // Of flushes and merges together, bytes a second (background.cc).
+  // Of flushes and merges together, bytes a second (WriteLoad).
   [[nodiscard]] std::int64_t pace() const { return database_->pace().GetBytesPerSecond(); }
 
  private:
@@ -110,7 +111,6 @@ class RocksEngine final : public port::Engine {
   void retry_later();
   void watch_writes(const Batch& batch);
   void look_at_writes();
-  [[nodiscard]] std::vector<port::FamilyRange> take_removed(bool resting);
 
   const Location location_;
   port::Executor& executor_;
@@ -121,14 +121,11 @@ class RocksEngine final : public port::Engine {
   std::shared_ptr<Database> database_;  // the reactor's copy of Shared::current
   std::unique_ptr<port::Timer> retry_;
   std::unique_ptr<port::Timer> rest_;
-  std::unique_ptr<port::Timer> merge_again_;       // after one that found no room
-  bool lacks_room_ = false;                        // until then, or until something was removed
-  bool removed_ = false;                           // since the last flush
-  std::size_t written_bytes_ = 0;                  // since the timer was armed
-  std::vector<port::FamilyRange> removed_ranges_;  // not looked at yet
-  int removed_quiet_ = 0;                          // intervals since the last of them
-  int removed_age_ = 0;                            // and since the first
-  bool watching_ = false;                          // the timer is armed
+  std::unique_ptr<port::Timer> merge_again_;  // after one that found no room
+  bool lacks_room_ = false;                   // until then, or until something was removed
+  bool removed_ = false;                      // since the last flush
+  WriteLoad load_;
+  bool watching_ = false;  // the timer is armed
   std::uint64_t epoch_ = 1;
   Health health_ = Health::good;
   base::Error failure_ = {};  // why the engine is not good

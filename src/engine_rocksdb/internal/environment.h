@@ -1,5 +1,5 @@
 // What RocksDB reaches the machine through: its own Env, with one difference. Files of large values
-// (blob_garbage.cc) are written past the page cache where the file system allows it. The values lie
+// (blob files) are written past the page cache where the file system allows it. The values lie
 // in memory when they are written; the page cache would take a copy of each, in pages that it has
 // to find first: 0.8 ms for 1 MiB, four times what the write itself costs. The price is that the
 // first read of such a value comes from the disk.

@@ -96,7 +96,7 @@ void RocksEngine::set_merging(bool merges) {
       options_.lane,
       [database = database_, merges] {
         if (const Database::Use use(*database); use) {
-          database->set_merging(merges);
+          database->compaction().set_merging(merges);
         }
       },
       [] {});

@@ -1,23 +1,16 @@
 #include "engine_rocksdb/internal/removed_ranges.h"
 
 #include "engine_rocksdb/internal/batch.h"
-#include "engine_rocksdb/internal/database.h"
-#include "engine_rocksdb/internal/tables.h"
 
 #include <algorithm>
 #include <cstdint>
 #include <memory>
-#include <tuple>
 #include <utility>
-#include <vector>
 
 namespace ostraka::engine_rocksdb {
 namespace {
 
 constexpr std::size_t kRangesKept = 256;
-// The first merge rewrites a level, whatever was removed: it has to free this part of one.
-constexpr std::uint64_t kLevelParts = 8;
-constexpr std::uint64_t kRemovedBytesMin = std::uint64_t{4} << 20;
 
 }  // namespace
 
@@ -62,31 +55,6 @@ void RemovedRanges::add(port::FamilyRange range) {
 
 rocksdb::TablePropertiesCollector* RemovedRanges::CreateTablePropertiesCollector(Context context) {
   return std::make_unique<Marker>(*this, context.column_family_id).release();
-}
-
-void Database::look_at_removed(const std::vector<port::FamilyRange>& ranges) {
-  std::vector<port::FamilyRange> large;
-  for (const port::FamilyRange& range : ranges) {
-    std::uint64_t bytes = 0;  // both stay zero when RocksDB cannot tell
-    std::uint64_t all = 0;
-    const rocksdb::Range native(range.lower, range.upper);
-    std::ignore = db_->GetApproximateSizes(handle(range.family), &native, 1, &bytes);
-    std::ignore =
-        db_->GetIntProperty(handle(range.family), rocksdb::DB::Properties::kLiveSstFilesSize, &all);
-    const std::uint64_t level = std::min(all, options_.max_bytes_for_level_base);
-    if (bytes >= std::max(kRemovedBytesMin, level / kLevelParts)) {
-      removed_->add(large.emplace_back(range));
-    }
-  }
-  // A flush that fails is a background error, which the listener tells.
-  if (large.empty() || !flush_all(*this).has_value()) {
-    return;
-  }
-  for (const port::FamilyRange& range : large) {  // it may have been flushed before
-    const rocksdb::Slice lower(range.lower);
-    const rocksdb::Slice upper(range.upper);
-    std::ignore = db_->SuggestCompactRange(handle(range.family), &lower, &upper);
-  }
 }
 
 }  // namespace ostraka::engine_rocksdb

@@ -254,7 +254,7 @@ base::Status ingest_tables(Database& database, const std::vector<port::FamilyRan
   for (const port::TableFile& table : tables) {
     OSTRAKA_TRY(check_table(database, ranges, table));
   }
-  database.expect_ingest();
+  database.compaction().expect_ingest();
   // Ingest would flush what it overlaps while it holds up all writers; little is left for that
   // after this.
   OSTRAKA_TRY(flush_all(database));

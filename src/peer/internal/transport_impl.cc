@@ -68,9 +68,7 @@ base::Status TransportImpl::listen(const std::string& listen_address) {
 void TransportImpl::stop() {
   listener_.reset();
   tick_->disarm();
-  while (!calls_.empty()) {
-    finish_call(calls_.begin()->first, base::fail(base::ErrorCode::shutting_down));
-  }
+  calls_.stop();
   for (auto& [id, peer] : peers_) {
     drop_link(peer);
   }
@@ -196,10 +194,8 @@ std::optional<codec::RefuseReason> TransportImpl::admit(Session& session) {
 
 void TransportImpl::on_ready(Session& session) {
   if (session.channel() == kCall) {
-    if (const CallNumber number = session.is_dialled() ? call_of(session) : 0; number != 0) {
-      const Call& call = calls_[number];
-      session.begin_frame().append(call.body);
-      session.send_frame(static_cast<std::uint8_t>(call.type), model::ShardId());
+    if (session.is_dialled()) {
+      calls_.on_ready(session);
     }
     return;
   }
@@ -236,11 +232,11 @@ void TransportImpl::on_ready(Session& session) {
 base::Status TransportImpl::on_frame(Session& session, codec::PeerFrameReader& frame) {
   const auto type = static_cast<FrameType>(frame.header().type);
   if (session.is_dialled()) {
-    const CallNumber number = session.channel() == kCall ? call_of(session) : 0;
+    const CallNumber number = session.channel() == kCall ? calls_.call_of(session) : 0;
     if (number == 0) {
       return base::fail(base::ErrorCode::malformed, "peer frame against the direction");
     }
-    finish_call(number, frame.take_body(0));
+    calls_.finish(number, frame.take_body(0));
     return {};
   }
   if (session.channel() == kCall) {
@@ -279,10 +275,10 @@ void TransportImpl::on_ended(Session& session, const base::Error& reason) {
   if (!was_peer_gone) {
     log_.report(executor_.now(), reason);
   }
-  const CallNumber number = session.is_dialled() ? call_of(session) : 0;
+  const CallNumber number = session.is_dialled() ? calls_.call_of(session) : 0;
   Peer* peer = session.channel() == kCall ? nullptr : find(session.peer());
   if (number != 0) {
-    finish_call(number, std::unexpected(reason));
+    calls_.finish(number, std::unexpected(reason));
     return;
   }
   if (peer == nullptr) {
@@ -340,6 +336,32 @@ void TransportImpl::tick() {
       on_ended(session, reason);
     }
   }
+}
+
+void TransportImpl::call_address(const std::string& address, FrameType type, base::ByteView body,
+                                 base::Instant deadline, OnReply on_reply) {
+  calls_.start(next_number_++, address, {type, std::string(body), std::move(on_reply)}, deadline);
+}
+
+std::string TransportImpl::objection_to_caller(model::ShardId call, const std::string& name,
+                                               const std::string& address) const {
+  const auto found = sessions_.find(call.value());
+  const auto* const names = found == sessions_.end() ? nullptr : found->second->certified_names();
+  const model::Member wanted{.id = {}, .incarnation = {}, .name = name, .peer_address = address};
+  return names == nullptr ? std::string() : objection(*names, wanted, members_);
+}
+
+bool TransportImpl::answer_call(std::uint64_t number, FrameType type, base::ByteView body) {
+  const auto found = sessions_.find(number);
+  if (found == sessions_.end() || found->second->is_dialled() ||
+      found->second->channel() != kCall || !found->second->is_ready()) {
+    return false;  // the caller has gone
+  }
+  Session& session = *found->second;
+  session.begin_frame().append(body);
+  session.send_frame(static_cast<std::uint8_t>(type), model::ShardId());
+  remove_session(session);
+  return true;
 }
 
 }  // namespace ostraka::peer::internal

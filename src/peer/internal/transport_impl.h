@@ -9,6 +9,7 @@
 #pragma once
 
 #include "base/prng.h"
+#include "peer/internal/outgoing_calls.h"
 #include "peer/internal/refusal_log.h"
 #include "peer/internal/session.h"
 #include "peer/transport.h"
@@ -23,7 +24,7 @@
 
 namespace ostraka::peer::internal {
 
-class TransportImpl final : public Transport, private SessionOwner {
+class TransportImpl final : public Transport, private SessionOwner, private SessionPool {
  public:
   TransportImpl(port::Executor& executor, port::Network& network, TransportOptions options,
                 std::uint64_t seed);
@@ -63,14 +64,7 @@ class TransportImpl final : public Transport, private SessionOwner {
     bool break_untold = false;  // on_disconnected is owed
     bool stranger_there = false;
   };
-  struct Call {
-    Session* session = nullptr;  // null: still connecting
-    FrameType type = FrameType::join_request;
-    std::string body;
-    OnReply on_reply;
-    std::unique_ptr<port::Timer> deadline;
-  };
-  using CallNumber = std::uint64_t;
+  using CallNumber = OutgoingCalls::CallNumber;
 
   // Links.
   void dial(Peer& peer);
@@ -92,14 +86,11 @@ class TransportImpl final : public Transport, private SessionOwner {
   void on_ended(Session& session, const base::Error& reason) override;
   void on_accepted(std::unique_ptr<port::Stream> stream);
   base::Status on_message(Session& session, codec::PeerFrameReader& frame);
-  Session& add_session();
-  void remove_session(Session& session);
+  Session& add_session() override;
+  void remove_session(Session& session) override;
   void tick();
 
-  // Calls.
-  void on_call_dialled(CallNumber number, base::Result<std::unique_ptr<port::Stream>> stream);
-  void finish_call(CallNumber number, base::Result<base::Buffer> result);
-  [[nodiscard]] CallNumber call_of(const Session& session) const;
+  // Calls that others make.
   bool answer_call(std::uint64_t session, FrameType type, base::ByteView body);
 
   Peer* find(model::NodeId id);
@@ -116,7 +107,7 @@ class TransportImpl final : public Transport, private SessionOwner {
   std::map<std::uint64_t, std::unique_ptr<Session>> sessions_;
   std::map<model::NodeId, Peer> peers_;
   std::vector<model::Member> members_;  // this node among them
-  std::map<CallNumber, Call> calls_;
+  OutgoingCalls calls_{executor_, network_, *this};
   std::uint64_t next_number_ = 1;  // of sessions and calls
   ReceivedMessage received_;       // reused
   std::shared_ptr<TransportImpl*> token_ = std::make_shared<TransportImpl*>(this);

@@ -5,14 +5,18 @@
 #include "replica/node_leases.h"
 #include "replica/node_promises.h"
 
+#include <optional>
 #include <string>
 
 namespace ostraka::replica {
 
 void ReadDispatcher::read(Read& read) const {
-  if (!env_.state.is_running()) {
-    read.complete(
-        base::fail(env_.state.stopped ? base::ErrorCode::shutting_down : env_.state.error->code));
+  if (env_.state.stopped) {
+    read.complete(base::fail(base::ErrorCode::shutting_down));
+    return;
+  }
+  if (const std::optional<base::Error>& error = env_.state.error; error.has_value()) {
+    read.complete(base::fail(error->code));
     return;
   }
   if (env_.apply_loop.held()) [[unlikely]] {  // diverged

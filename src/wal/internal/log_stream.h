@@ -18,6 +18,8 @@
 #include "wal/internal/segment.h"
 #include "wal/internal/segment_pool.h"
 #include "wal/internal/shard_log.h"
+#include "wal/internal/stream_reader.h"
+#include "wal/internal/stream_shard.h"
 #include "wal/wal.h"
 
 #include <cstdint>
@@ -78,36 +80,11 @@ class LogStream {
     std::uint64_t bytes = 0;            // upper bound in a batch
   };
 
-  struct ShardState {
-    explicit ShardState(ShardLog recovered) : log(std::move(recovered)) {}
-    ShardLog log;
-    port::DurableListener* listener = nullptr;
-    std::uint64_t enqueued = 0;   // changes ever queued
-    std::uint64_t formed = 0;     // of them in batches
-    std::uint64_t completed = 0;  // of them durable
-    std::uint64_t bulk_waiting = 0;
-    std::uint64_t formed_cookie = 0;
-    std::uint64_t told_cookie = 0;
-    // lowest index that a change not yet durable touches; valid while enqueued > completed
-    model::LogIndex unsettled_from;
-    bool in_flight = false;  // named in in_flight_shards_
-  };
-
   // What the writing of a batch needs; outlives the stream if it must.
   struct Io {
     std::shared_ptr<SegmentFile> file;
     BatchBuilder batch;
     port::DurableWrite write;
-  };
-
-  struct WaitingRead {
-    ShardState* shard;
-    std::uint64_t needs;  // completed must reach this
-    model::ShardId id;
-    model::LogIndex first;
-    model::LogIndex end;
-    std::size_t max_bytes;
-    port::LogStore::OnRead on_read;
   };
 
   struct Queues {
@@ -122,7 +99,7 @@ class LogStream {
   struct Flight {
     bool active = false;
     std::uint64_t floor = 0;
-    std::vector<ShardState*> shards;
+    std::vector<StreamShard*> shards;
     std::uint32_t copies = 0;
   };
 
@@ -142,7 +119,7 @@ class LogStream {
   [[nodiscard]] base::Status write_again(const Segment& segment, std::uint64_t offset);
   [[nodiscard]] base::Status adopt(RecoveredStream recovered, const std::string& folder);
 
-  ShardState& state_of(model::ShardId shard);
+  StreamShard& state_of(model::ShardId shard);
   void enqueue(Pending pending);
   void schedule_form();
 
@@ -164,7 +141,7 @@ class LogStream {
   void tell_durable();
   void fail(const base::Error& error);
 
-  // log_stream_space.cc
+  // Space: floors, collection, full disks, seals.
   void release_segments(std::uint64_t floor);
   void want_floor();
   void maybe_collect();
@@ -178,13 +155,6 @@ class LogStream {
   void arm_seal();
   void on_seal_timer();
 
-  // log_stream_read.cc
-  void start_read(WaitingRead read);
-  void resume_reads();
-  void run_read(std::vector<EntryToRead> wanted,
-                std::move_only_function<void(base::Result<std::vector<port::LogEntry>>)> then);
-  [[nodiscard]] std::shared_ptr<SegmentFile> file_of(std::uint64_t generation) const;
-
   port::FileSystem& files_;
   port::Executor& executor_;
   const Options options_;
@@ -192,7 +162,7 @@ class LogStream {
   std::function<void(const base::Error&)> on_fatal_;
   SegmentPool pool_;
   std::unique_ptr<LiveTable> live_;
-  std::map<model::ShardId, ShardState> shards_;
+  std::map<model::ShardId, StreamShard> shards_;
   std::deque<Segment> segments_;  // oldest first; the last is written when flags_.writable
   std::uint64_t next_generation_ = 1;
   Queues queues_;
@@ -201,7 +171,7 @@ class LogStream {
   Flags flags_;
   std::shared_ptr<Io> io_ = std::make_shared<Io>();
   codec::LogRecord record_;  // used again and again
-  std::vector<WaitingRead> waiting_reads_;
+  StreamReader reader_{files_, executor_, options_, segments_};
   struct Timers {
     std::unique_ptr<port::Timer> seal;
     std::unique_ptr<port::Timer> retry;

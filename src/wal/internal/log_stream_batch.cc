@@ -125,7 +125,7 @@ void LogStream::take_from(std::deque<Pending>& queue, std::uint64_t limit, std::
 }
 
 void LogStream::put_in_batch(Pending& pending) {
-  ShardState& shard = state_of(pending.shard);
+  StreamShard& shard = state_of(pending.shard);
   queues_.in_flight += pending.bytes;
   ++shard.formed;
   if (!shard.in_flight) {
@@ -257,7 +257,7 @@ void LogStream::complete_batch() {
   if (flags_.full_told && !pool_.is_full()) {
     tell_space(false);
   }
-  resume_reads();
+  reader_.resume_reads();
   arm_seal();
   maybe_collect();
   if (has_work()) {
@@ -267,11 +267,11 @@ void LogStream::complete_batch() {
 
 void LogStream::tell_durable() {
   // Listeners may append, which touches neither list.
-  for (ShardState* const shard : flight_.shards) {
+  for (StreamShard* const shard : flight_.shards) {
     shard->in_flight = false;
     shard->completed = shard->formed;
   }
-  for (ShardState* const shard : flight_.shards) {
+  for (StreamShard* const shard : flight_.shards) {
     if (shard->listener != nullptr && shard->formed_cookie != shard->told_cookie) {
       shard->told_cookie = shard->formed_cookie;
       shard->listener->on_durable(shard->formed_cookie);

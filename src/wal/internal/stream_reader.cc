@@ -1,6 +1,6 @@
-// Reading entries back.
+#include "wal/internal/stream_reader.h"
+
 #include "base/assert.h"
-#include "wal/internal/log_stream.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,7 +12,7 @@ constexpr unsigned kReadLane = 1;
 
 }  // namespace
 
-std::shared_ptr<SegmentFile> LogStream::file_of(std::uint64_t generation) const {
+std::shared_ptr<SegmentFile> StreamReader::file_of(std::uint64_t generation) const {
   const auto found = std::lower_bound(
       segments_.begin(), segments_.end(), generation,
       [](const Segment& segment, std::uint64_t wanted) { return segment.generation < wanted; });
@@ -21,11 +21,10 @@ std::shared_ptr<SegmentFile> LogStream::file_of(std::uint64_t generation) const 
   return found->file;
 }
 
-void LogStream::read(model::ShardId shard, model::LogIndex first, model::LogIndex end,
-                     std::size_t max_bytes, port::LogStore::OnRead on_read) {
-  ShardState& state = state_of(shard);
-  WaitingRead read{&state, state.enqueued, shard, first, end, max_bytes, std::move(on_read)};
-  const bool settled = state.completed == state.enqueued || end <= state.unsettled_from;
+void StreamReader::read(const StreamShard& shard, model::LogIndex first, model::LogIndex end,
+                        std::size_t max_bytes, port::LogStore::OnRead on_read) {
+  WaitingRead read{&shard, shard.enqueued, first, end, max_bytes, std::move(on_read)};
+  const bool settled = shard.completed == shard.enqueued || end <= shard.unsettled_from;
   if (settled) {
     start_read(std::move(read));
   } else {
@@ -34,7 +33,7 @@ void LogStream::read(model::ShardId shard, model::LogIndex first, model::LogInde
 }
 
 // Between batches the index shows durable entries only.
-void LogStream::resume_reads() {
+void StreamReader::resume_reads() {
   for (std::size_t i = 0; i < waiting_reads_.size();) {
     if (waiting_reads_[i].shard->completed < waiting_reads_[i].needs) {
       ++i;
@@ -46,7 +45,7 @@ void LogStream::resume_reads() {
   }
 }
 
-void LogStream::start_read(WaitingRead read) {
+void StreamReader::start_read(WaitingRead read) {
   std::vector<EntryToRead> wanted;
   std::uint64_t bytes = 0;
   if (read.first > read.shard->log.start()) {
@@ -70,7 +69,7 @@ void LogStream::start_read(WaitingRead read) {
   run_read(std::move(wanted), std::move(read.on_read));
 }
 
-void LogStream::run_read(
+void StreamReader::run_read(
     std::vector<EntryToRead> wanted,
     std::move_only_function<void(base::Result<std::vector<port::LogEntry>>)> then) {
   struct Job {

@@ -1,0 +1,56 @@
+#include "engine_rocksdb/compaction/write_load.h"
+
+#include "engine_rocksdb/internal/db_options.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::engine_rocksdb {
+namespace {
+
+// In one `rest_interval`. Below it even merging at two files costs a few per cent of a core.
+constexpr std::size_t kRestingBytesMax = std::size_t{512} << 10;
+// Each byte is written once by a flush and two to four times by merges.
+constexpr std::int64_t kPacePerByte = 6;
+// That wait to be looked at; the space of others comes back with the usual merges.
+constexpr std::size_t kRemovedRangesMax = 1024;
+// Copies leave one after the other, and each merge rewrites those that are still there. So under
+// load removed ranges wait for so many intervals without another one, and no longer than the
+// second.
+constexpr int kRemovedQuietIntervals = 5;
+constexpr int kRemovedIntervalsMax = 30;
+
+}  // namespace
+
+std::int64_t background_pace(std::size_t written_bytes, base::Duration time) {
+  const std::int64_t wanted =
+      static_cast<std::int64_t>(written_bytes) * kPacePerByte * 1000 / time.as_milliseconds();
+  return std::clamp(wanted, kBackgroundPaceMin, kBackgroundPaceMax);
+}
+
+void WriteLoad::add(const Batch& batch) {
+  written_bytes_ += batch.bytes();
+  removed_quiet_ = batch.removed_ranges().empty() ? removed_quiet_ : 0;
+  if (removed_ranges_.size() < kRemovedRangesMax) {
+    std::ranges::copy(batch.removed_ranges(), std::back_inserter(removed_ranges_));
+  }
+}
+
+bool WriteLoad::is_light() const { return written_bytes_ <= kRestingBytesMax; }
+
+std::int64_t WriteLoad::wanted_pace() const { return background_pace(written_bytes_, interval_); }
+
+std::vector<port::FamilyRange> WriteLoad::take_removed(bool at_once) {
+  if (removed_ranges_.empty()) {
+    return {};
+  }
+  if (!at_once && ++removed_quiet_ < kRemovedQuietIntervals &&
+      ++removed_age_ < kRemovedIntervalsMax && removed_ranges_.size() < kRemovedRangesMax / 4) {
+    return {};
+  }
+  removed_age_ = 0;
+  return std::exchange(removed_ranges_, {});
+}
+
+}  // namespace ostraka::engine_rocksdb
