@@ -12,8 +12,9 @@
 //    the log time instead of a wall clock and does not tick: several writes can share a timestamp.
 //    A remote timestamp is bounded against the shard's clock, not against the local wall clock.
 //  - A leaderless write (leaderless::Stamp) takes the maximum of the wall clock, the writer's last
-//    timestamp plus one, and the record's highest timestamp plus one. It refuses no timestamp for
-//    being ahead of the wall clock: a write has to supersede the versions that it has read.
+//    timestamp plus one, and the record's highest timestamp plus one. It accepts a replica's
+//    timestamp however far ahead of the wall clock it is: a write has to supersede what it has
+//    read.
 //
 // Source: Kulkarni, Demirbas, Madappa, Avva, Leone, "Logical Physical Clocks and Consistent
 // Snapshots in Globally Distributed Databases", 2014, figure 5. Units: milliseconds.
