@@ -123,13 +123,18 @@ ostraka_module(
     directory/reported_bounds.h
     membership/removal_guard.h
   TESTS
+    agent/replica_retention_test.cc
     consistency/check_verdict_test.cc
     controller/lost_shards_test.cc
     directory/keyspace_definition_test.cc
     directory/reported_bounds_test.cc
     membership/clock_skew_report_test.cc
+    membership/member_changes_test.cc
     membership/members_test.cc
     membership/removal_guard_test.cc
+    membership/version_upgrade_test.cc
+    membership/voter_plan_test.cc
+    rate_limited_log_test.cc
     reports/load_samples_test.cc
     reports/shard_report_test.cc
   DEPS base codec kv leaderless model peer placement port protocol/core protocol/engines replica

@@ -1,11 +1,9 @@
 // Who is a member, and which changes are refused because nobody would be left to answer.
-#include "cluster/membership/member_changes.h"
 #include "node/node_world_test.h"
 
 #include <gtest/gtest.h>
 
 #include <memory>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -155,47 +153,6 @@ TEST_F(MembershipTest, TheOldDirectoryOfARemovedMemberIsRefusedOnce) {
   EXPECT_NE(why.find("was removed"), std::string::npos) << why;
   EXPECT_NE(why.find("start with --join"), std::string::npos) << why;
   EXPECT_LE(machines_[victim]->log.lines.size(), 12U);
-}
-
-model::Configuration voters(const std::set<std::uint32_t>& ids) {
-  model::Configuration configuration;
-  for (const std::uint32_t id : ids) {
-    configuration.voters.push_back({.id = model::NodeId(id),
-                                    .incarnation = {},
-                                    .name = "n" + std::to_string(id),
-                                    .peer_address = {}});
-  }
-  return configuration;
-}
-
-TEST(MemberChanges, AMajorityMustAnswerAfterwards) {
-  const auto objection = [](const std::set<std::uint32_t>& now,
-                            const std::set<std::uint32_t>& target,
-                            const std::set<std::uint32_t>& silent) {
-    std::set<model::NodeId> ids;
-    for (const std::uint32_t id : silent) {
-      ids.insert(model::NodeId(id));
-    }
-    return cluster::objection_to(voters(now), voters(target), ids);
-  };
-  EXPECT_EQ(objection({1, 2, 3}, {1, 2}, {3}), "");
-  EXPECT_NE(objection({1, 2, 3}, {1, 3}, {3}), "");
-  EXPECT_EQ(objection({1, 2, 3, 4, 5}, {1, 2, 3, 4}, {4}), "");
-  EXPECT_NE(objection({1, 2, 3, 4, 5}, {1, 2, 3, 4}, {3, 4}), "");
-  EXPECT_NE(objection({1, 2, 3}, {1, 2, 3, 4}, {4}), "") << "never one that is down";
-  EXPECT_EQ(objection({1, 2}, {1}, {2}), "");
-}
-
-TEST(MemberChanges, WhoIsToVoteMustHaveCaughtUp) {
-  const model::Member learner{
-      .id = model::NodeId(4), .incarnation = {}, .name = "n4", .peer_address = {}};
-  protocol::ProtocolStatus leading;
-  leading.peers.push_back({.id = model::NodeId(4), .match = model::LogIndex(90)});
-  EXPECT_EQ(cluster::lag_of(learner, model::LogIndex(90), leading), "");
-  EXPECT_NE(cluster::lag_of(learner, model::LogIndex(100), leading).find("10 log entries behind"),
-            std::string::npos);
-  leading.peers.front().needs_snapshot = true;
-  EXPECT_NE(cluster::lag_of(learner, model::LogIndex(90), leading), "");
 }
 
 }  // namespace

@@ -235,8 +235,7 @@ class NodeTest : public ::testing::Test {
 
   // Where one node's membership has a machine.
   std::string address_of(std::size_t asked, std::size_t machine) {
-    for (const model::Member& each :
-         cluster::all_members(replica(asked)->protocol().configuration())) {
+    for (const auto& each : cluster::all_members(replica(asked)->protocol().configuration())) {
       if (each.name == machines_[machine]->name) {
         return each.peer_address;
       }
@@ -263,8 +262,7 @@ class NodeTest : public ::testing::Test {
 
   std::uint64_t incarnations_known(std::size_t index) {
     std::uint64_t known = 0;
-    for (const model::Member& each :
-         cluster::all_members(replica(index)->protocol().configuration())) {
+    for (const auto& each : cluster::all_members(replica(index)->protocol().configuration())) {
       known += each.incarnation.is_none() ? 0U : 1U;
     }
     return known;

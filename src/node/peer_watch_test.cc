@@ -1,12 +1,9 @@
-// What the operator is told: for whom a node waits, and no line too often.
+// What the operator is told: for whom a node waits.
 #include "node/internal/peer_watch.h"
 
 #include "cluster/membership/members.h"
-#include "cluster/rate_limited_log.h"
 
 #include <gtest/gtest.h>
-
-#include <vector>
 
 namespace ostraka::node {
 namespace {
@@ -51,29 +48,6 @@ TEST(Wait, OfTwoMajoritiesTheOneThatLacksMoreIsTold) {
   const Wait wait = whom_it_waits_for(joint, model::NodeId(1), {});
   EXPECT_TRUE(wait.majority_missing);
   EXPECT_TRUE(wait.text.starts_with("2 of 3 voters")) << wait.text;
-}
-
-TEST(RepeatGuard, ALineOfALoopComesOnceAndThenRarely) {
-  cluster::RepeatGuard guard;
-  std::vector<std::string> written;
-  base::Instant now;
-  for (int i = 0; i < 20 * 3600; ++i) {  // twenty a second for an hour
-    now = now + base::Duration::milliseconds(50);
-    if (auto line = guard.admit(now, "again")) {
-      written.push_back(std::move(*line));
-    }
-  }
-  ASSERT_GE(written.size(), 3U);
-  EXPECT_LE(written.size(), 12U);
-  EXPECT_EQ(written[0], "again");
-  EXPECT_EQ(written[1], "again (and 199 times before)");
-  EXPECT_EQ(guard.admit(now, "something else"), "something else");
-}
-
-TEST(RepeatGuard, AfterAPauseALineIsNewAgain) {
-  cluster::RepeatGuard guard;
-  EXPECT_EQ(guard.admit(base::Instant(), "x"), "x");
-  EXPECT_EQ(guard.admit(base::Instant() + base::Duration::seconds(60), "x"), "x");
 }
 
 }  // namespace
