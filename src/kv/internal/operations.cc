@@ -114,6 +114,7 @@ base::Status Operations::read(const Operation& operation, Writer& out) {
 }
 
 base::Status Operations::perform(const Operation& operation, Writer& out) {
+  const auto absolute = [&](OpCode code) { return with_absolute_expiry(state_, operation, code); };
   switch (operation.code) {
     case OpCode::get:
     case OpCode::string_length:
@@ -162,19 +163,15 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     case OpCode::remove_expired:
       return key_operations_.remove_expired(operation, index_, out);
     case OpCode::set_for:
-      return strings_.set(with_absolute_expiry(state_, operation, OpCode::set), index_, out);
+      return strings_.set(absolute(OpCode::set), index_, out);
     case OpCode::expire_in:
-      return key_operations_.expire_at(with_absolute_expiry(state_, operation, OpCode::expire_at),
-                                       index_, out);
+      return key_operations_.expire_at(absolute(OpCode::expire_at), index_, out);
     case OpCode::get_expire_in:
-      return strings_.get_expire(with_absolute_expiry(state_, operation, OpCode::get_expire),
-                                 index_, out);
+      return strings_.get_expire(absolute(OpCode::get_expire), index_, out);
     case OpCode::set_gate:
-      return fences_.set_gate(operation, scripts_.is_replaying(), out);
     case OpCode::pieces_of:
-      return tell_pieces(keys_, operation, out);
     case OpCode::put_piece:
-      return put_piece(keys_, operation, index_, out);
+      return perform_migration(operation, out);
     case OpCode::check_version:
     case OpCode::check_element:
     case OpCode::check_keys:
@@ -185,6 +182,14 @@ base::Status Operations::perform(const Operation& operation, Writer& out) {
     default:
       return perform_other(operation, out);
   }
+}
+
+base::Status Operations::perform_migration(const Operation& operation, Writer& out) {
+  if (operation.code == OpCode::set_gate) {
+    return fences_.set_gate(operation, scripts_.is_replaying(), out);
+  }
+  return operation.code == OpCode::pieces_of ? tell_pieces(keys_, operation, out)
+                                             : put_piece(keys_, operation, index_, out);
 }
 
 // On bits and collections, and what scripts did.

@@ -105,6 +105,7 @@ class Operations {
   [[nodiscard]] base::Status perform_watched(std::span<const Operation> operations, Writer& out);
   // The one place that knows what every operation does; codec knows which ones there are.
   [[nodiscard]] base::Status perform(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status perform_migration(const Operation& operation, Writer& out);
   [[nodiscard]] base::Status perform_other(const Operation& operation, Writer& out);
 
   ShardState& state_;

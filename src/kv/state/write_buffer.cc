@@ -177,11 +177,14 @@ void WriteBuffer::emit(Slot& slot) {
   if (stored == due) {
     return;
   }
+  const auto position = static_cast<std::uint32_t>(index_changes_.size());
   if (stored != 0) {
-    index_changes_.push_back({.due_ms = stored, .slot = &slot, .is_removal = true});
+    index_changes_.push_back(
+        {.due_ms = stored, .slot = &slot, .is_removal = true, .position = position});
   }
   if (due != 0) {
-    index_changes_.push_back({.due_ms = due, .slot = &slot, .is_removal = false});
+    index_changes_.push_back(
+        {.due_ms = due, .slot = &slot, .is_removal = false, .position = position});
     first_indexed_ = std::min(first_indexed_, due);
   }
 }
@@ -189,7 +192,10 @@ void WriteBuffer::emit(Slot& slot) {
 // In the order of the index, too: in that of the keys each would be a search of its own, and a
 // fifth of what a command costs that renews a deadline.
 void WriteBuffer::emit_index_changes() {
-  std::ranges::stable_sort(index_changes_, {}, &IndexChange::due_ms);
+  // Not stable_sort: with libstdc++ 12 it calls a deprecated function, which Clang 19 reports.
+  std::ranges::sort(index_changes_, {}, [](const IndexChange& change) {
+    return std::pair(change.due_ms, change.position);
+  });
   for (const IndexChange& change : index_changes_) {
     expiry_key(index_key_, shard_, change.due_ms, change.slot->key);
     if (change.is_removal) {

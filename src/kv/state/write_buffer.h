@@ -89,6 +89,7 @@ class WriteBuffer {
     std::int64_t due_ms = 0;
     const Slot* slot = nullptr;
     bool is_removal = false;
+    std::uint32_t position = 0;  // in index_changes_; keeps equal expiry times in key order
   };
 
   void set_void(bool batch_is, bool leaving_is);
