@@ -13,7 +13,7 @@ _ostraka() {
   esac
   case $path in
     '') words='--help --version backup bench check completion del demo export get import keyspace lab leader manual member node put recover scan server shard sim status txn version' ;;
-    'server') words='--aclfile --advertise --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --log-io --log-level --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
+    'server') words='--aclfile --advertise --advertise-redis-cluster --cache-mb --client-memory-mb --clock-offset-ms --cluster --config --copy-mb --data-dir --dead-after --engine --help --http --http-tls --insecure --join --label --lease --lease-reads --log-io --log-level --max-clock-offset-ms --name --peer --peer-secret --peer-tls --raise-version-after --reactors --redis --redis-cluster --redis-cluster-tls --redis-tls --requirepass --requirepass-file --scrub-mb --snapshot-rate-mb --tls-auth-clients --tls-ca-cert-file --tls-cert-file --tls-key-file --verify-hours' ;;
     'demo') words='--engine --help --keep --nodes' ;;
     'status') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
     'leader') words='--help transfer' ;;
@@ -31,10 +31,10 @@ _ostraka() {
     'node label') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
     'keyspace') words='--help alter create drop list show' ;;
     'keyspace list') words='--cacert --cert --endpoint --help --json --key --password --password-file --tls --user' ;;
-    'keyspace create') words='--alone-after --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --user --write' ;;
+    'keyspace create') words='--alone-after --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
     'keyspace drop') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user --yes' ;;
     'keyspace show') words='--cacert --cert --endpoint --help --json --key --name --password --password-file --tls --user' ;;
-    'keyspace alter') words='--alone-after --as --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --tls --user --write' ;;
+    'keyspace alter') words='--alone-after --as --cacert --cert --commit-wait --conflict --db --endpoint --help --history --json --key --mode --name --no-wait --partition --password --password-file --pipeline-order --prefer-leader --read --read-policy --read-quorum --reads --replicas --replication --shards --split-at --split-bytes --split-ops --spread --sync --sync-backups --sync-timeout --tls --user --write --write-quorum' ;;
     'shard') words='--help list merge move recover split transfer unpin verify' ;;
     'shard list') words='--cacert --cert --endpoint --help --json --key --keyspace --node --password --password-file --tls --user' ;;
     'shard split') words='--at --cacert --cert --endpoint --help --json --key --password --password-file --shard --tls --user' ;;
@@ -51,13 +51,13 @@ _ostraka() {
     'scan') words='--any --cacert --cert --consistency --db --endpoint --help --key --limit --password --password-file --raw --tls --user --values' ;;
     'txn') words='--at --cacert --cert --db --endpoint --help --key --locking --password --password-file --readonly --snapshot --tls --user' ;;
     'backup') words='--help create list restore verify' ;;
-    'backup create') words='--any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --skip-absent --tls --user' ;;
+    'backup create') words='--allow-clock-skew --any-clocks --cacert --cert --endpoint --file-mb --full --help --key --lease --password --password-file --patience --rate-mb --resume-window --retry-timeout --skip-absent --tls --user' ;;
     'backup list') words='--help --json' ;;
     'backup verify') words='--help --point' ;;
     'backup restore') words='--at --cacert --cert --db --endpoint --help --http --http-password --http-password-file --key --keyspace --password --password-file --point --spool --tls --user' ;;
     'import') words='--cacert --cert --db --endpoint --finish --follow --help --key --one-node --password --password-file --replace --source-cacert --source-cert --source-key --spool --tls --user' ;;
     'export') words='--cacert --cert --endpoint --force --help --key --password --password-file --target --tls --user' ;;
-    'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --tls --user --value-size --warmup --weights --zookeeper' ;;
+    'bench') words='--age --backlog --balance --cacert --cert --check-writes --clients --command --consistency --db --distribution --duration --etcd --help --json --key --keys --load --password --password-file --pipeline --rate --read-ratio --redis --seed --staleness --tls --user --value-size --warmup --weights --zookeeper' ;;
     'sim') words='--add --engine --from --help --jobs --json --list --lose --mutant --mutants --nodes --placement --plant --plant-each --replicas --runs --scenario --seconds --seed --shards --to --trace --zipf --zones' ;;
     'check') words='--help --json --level --model' ;;
     'lab') words='--help export list run serve show' ;;

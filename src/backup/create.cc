@@ -47,8 +47,8 @@ class Creation {
     OSTRAKA_ASSIGN(cluster_, source_.identity());
     if (!folder_.points.empty() && folder_.points.rbegin()->second.cluster != cluster_) {
       return base::fail(base::ErrorCode::identity_mismatch,
-                        "the folder has the backups of another cluster, and a restored cluster is "
-                        "another one: take a folder of its own");
+                        "the directory holds backups of a different cluster (a restored cluster "
+                        "counts as a different cluster): use a separate directory");
     }
     OSTRAKA_TRY(choose_base());
     base::Status done = folder_.begun.has_value() ? go_on() : begin();
@@ -56,7 +56,7 @@ class Creation {
       if (tried == kMomentsTriedMax) {
         return std::unexpected(done.error());
       }
-      watcher_.tell(fmt::format("beginning anew: {}", done.error().context));
+      watcher_.tell(fmt::format("restarting the backup: {}", done.error().context));
       watcher_.pause();
       done = begin();
     }
@@ -73,7 +73,8 @@ class Creation {
     }
     OSTRAKA_ASSIGN(chain_, folder_.chain(folder_.latest()));
     if (chain_.size() >= kChainMax) {
-      watcher_.tell(fmt::format("{} points stand on each other: this one is full", kChainMax));
+      watcher_.tell(fmt::format("the chain already has {} restore points: creating a full backup",
+                                kChainMax));
       chain_.clear();
     }
     return {};
@@ -91,21 +92,21 @@ class Creation {
     const Manifest wanted = empty_point();
     const auto lost = [&wanted](const char* why) {
       return base::fail(base::ErrorCode::past_is_gone,
-                        fmt::format("point {} was broken off {}", wanted.number, why));
+                        fmt::format("point {} was interrupted {}", wanted.number, why));
     };
     if (!folder_.unfinished.has_value()) {
-      return lost("before it had anything");
+      return lost("before it saved any data");
     }
     point_ = *folder_.unfinished;
     if (point_.cluster != cluster_ || point_.base_moment != wanted.base_moment) {
-      return lost("as another kind of backup");
+      return lost("with a different base or cluster");
     }
     // History may reach further, but nobody expects a backup of last week from today's command.
     if (watcher_.now_ms() - point_.unfinished->saved_ms > options_.lease_ms) {
       return lost("too long ago");
     }
     OSTRAKA_TRY(renew());
-    watcher_.tell(fmt::format("going on with point {} of {}, behind {} files", point_.number,
+    watcher_.tell(fmt::format("resuming point {} at {} after {} files", point_.number,
                               text_of_moment(point_.moment), listed_files().size()));
     return fill();
   }
@@ -146,7 +147,8 @@ class Creation {
     if (!std::ranges::equal(point_.parts, listed, [](const Part& then, const Part& before) {
           return then.keyspace.id == before.keyspace.id;
         })) {
-      return base::fail(base::ErrorCode::not_found, "a keyspace was made or dropped just then");
+      return base::fail(base::ErrorCode::not_found,
+                        "a keyspace was created or dropped while the backup was starting");
     }
     for (std::size_t i = 0; i < point_.parts.size(); ++i) {
       const bool has_past = i < holds.size() && holds[i].from != 0;
@@ -171,7 +173,7 @@ class Creation {
     for (std::size_t i = 0; i < left.size(); ++i) {
       if (kept[i].since > left[i].since) {
         return base::fail(base::ErrorCode::past_is_gone,
-                          fmt::format("the cluster keeps the values of {} no longer",
+                          fmt::format("the cluster no longer retains the versions at {}",
                                       text_of_moment(point_.moment)));
       }
     }
@@ -284,7 +286,7 @@ class Creation {
       }
     }
     if (!rows.has_value() || !in.ok()) {
-      return base::fail(base::ErrorCode::malformed, "the cluster's rows cannot be read");
+      return base::fail(base::ErrorCode::malformed, "cannot decode the rows that the cluster sent");
     }
     point_.unfinished->position = rows->position;
     point_.unfinished->cursor = rows->cursor;

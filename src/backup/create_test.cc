@@ -219,7 +219,7 @@ TEST_F(Points, LeaderlessKeyspacesComeLastWithoutALeaseAndNameWhoWasEverAbsent) 
   ASSERT_FALSE(make().has_value());
   cluster_.absent = {"n2"};
   ASSERT_TRUE(make().has_value());
-  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("going on with point 1")));
+  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("resuming point 1")));
   EXPECT_THAT(cluster_.held, ElementsAre(kHome, later));
   EXPECT_THAT(folder().points.at(1).parts.back().absent, ElementsAre("n2", "n3"));
   expect_point(1);
@@ -291,7 +291,7 @@ TEST_F(Points, ASlowOneGoesOnBehindABreakThoughItHasFilledNoFile) {
   ASSERT_FALSE(make().has_value());
   const codec::Moment moment = cluster_.moment;
   EXPECT_EQ(make().value().moment, moment);
-  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("going on")));
+  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("resuming")));
   expect_point(1);
 }
 
@@ -325,7 +325,7 @@ TEST_F(Points, AMomentThatIsGoneOrOldIsGivenUp) {
   const std::map<std::string, std::function<void()>> reasons = {
       {"too long ago", [this] { cluster_.clock_ms += options_.lease_ms + 1; }},
       {"no longer", [this] { cluster_.since = cluster_.moment + 1; }},
-      {"another kind", [this] { options_.is_full = true; }}};
+      {"different base", [this] { options_.is_full = true; }}};
   ASSERT_TRUE(make().has_value());
   for (const auto& [reason, cause] : reasons) {
     change(100);
@@ -353,7 +353,8 @@ TEST_F(Points, KeyspacesThatComeOrGoAreNoticed) {
   cluster_.breaks_at = cluster_.answers + 7;
   cluster_.break_code = base::ErrorCode::not_found;
   ASSERT_TRUE(make().has_value());
-  EXPECT_THAT(cluster_.lines, ElementsAre(HasSubstr("made or dropped"), HasSubstr("anew")));
+  EXPECT_THAT(cluster_.lines,
+              ElementsAre(HasSubstr("created or dropped"), HasSubstr("restarting the backup")));
 }
 
 TEST_F(Points, WindowsReachBackToThePointBeforeWhereThereIsAPolicy) {

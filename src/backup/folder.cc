@@ -43,7 +43,7 @@ base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t poin
     return base::fail(manifest.error().code, path + " " + manifest.error().context);
   }
   if (manifest->number != point || manifest->unfinished.has_value() == is_finished) {
-    return base::fail(base::ErrorCode::corruption, path + " was written under another name");
+    return base::fail(base::ErrorCode::corruption, path + " does not match its file name");
   }
   return manifest;
 }
@@ -77,7 +77,7 @@ base::Result<std::string> compare_file(port::FileSystem& files, const std::strin
     on_read(count);
   }
   return hasher.digest() == expected.checksum ? std::string()
-                                              : path + " is damaged: its checksum is another";
+                                              : path + " is damaged: checksum mismatch";
 }
 
 }  // namespace
@@ -97,14 +97,14 @@ base::Result<std::vector<Manifest>> Folder::chain(std::uint32_t point) const {
     if (at == points.end()) {
       return found.empty()
                  ? base::fail(base::ErrorCode::not_found,
-                              fmt::format("there is no point {}", point))
+                              fmt::format("restore point {} does not exist", point))
                  : base::fail(base::ErrorCode::corruption, point_path(point) + " is missing");
     }
     if (!found.empty() && (found.back().base_moment != at->second.moment ||
                            found.back().cluster != at->second.cluster)) {
-      return base::fail(base::ErrorCode::corruption,
-                        fmt::format("{} is not the one that point {} was made on",
-                                    point_path(point), found.back().number));
+      return base::fail(
+          base::ErrorCode::corruption,
+          fmt::format("{} is not the base of point {}", point_path(point), found.back().number));
     }
     found.push_back(at->second);
     point = at->second.base;

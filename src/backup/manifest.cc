@@ -133,7 +133,7 @@ std::string name_of(const model::KeyspaceRecord& keyspace) {
 }
 
 std::string warning_about(const Part& part) {
-  return fmt::format("{} was read without {}: writes that no other member had are missing",
+  return fmt::format("{} was read without {}: writes stored only on those nodes are missing",
                      name_of(part.keyspace), fmt::join(part.absent, ", "));
 }
 
@@ -168,12 +168,12 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
   const base::ByteView body =
       whole.raw(encoded.size() - std::min(encoded.size(), sizeof(std::uint64_t)));
   if (whole.u64() != base::hash64(body) || !body.starts_with(kManifestMagic)) {
-    return base::fail(base::ErrorCode::corruption, "is damaged: its checksum is another");
+    return base::fail(base::ErrorCode::corruption, "is damaged: checksum mismatch");
   }
   base::Reader in(body.substr(kManifestMagic.size()));
   if (const std::uint16_t format = in.u16(); format != kManifestFormat) {
     return base::fail(base::ErrorCode::format_unknown,
-                      fmt::format("has format {}, which needs a later program", format));
+                      fmt::format("has format {}, which requires a newer release", format));
   }
   Manifest manifest;
   manifest.cluster = in.bytes();
@@ -185,7 +185,7 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
     base::Result<Part> part = read_part(in);
     if (!part.has_value()) {
       return base::fail(base::ErrorCode::format_unknown,
-                        "has a keyspace that needs a later program");
+                        "has a keyspace that requires a newer release");
     }
     manifest.parts.push_back(*std::move(part));
   }
@@ -193,7 +193,7 @@ base::Result<Manifest> decode_manifest(base::ByteView encoded) {
     manifest.unfinished = read_place(in);
   }
   if (!in.finished() || !is_consistent(manifest)) {
-    return base::fail(base::ErrorCode::corruption, "is no manifest");
+    return base::fail(base::ErrorCode::corruption, "is not a valid manifest");
   }
   return manifest;
 }

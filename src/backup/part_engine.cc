@@ -23,7 +23,7 @@ class NoBatch final : public port::WriteBatch {
   std::size_t bytes() const override { return 0; }
   bool empty() const override { return true; }
 
-  [[noreturn]] static void never() { OSTRAKA_UNREACHABLE("a backup is only read"); }
+  [[noreturn]] static void never() { OSTRAKA_UNREACHABLE("a backup is read-only"); }
 };
 
 class PartEngine final : public port::Engine {

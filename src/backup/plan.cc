@@ -57,7 +57,7 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const Wish& wish) {
     const auto at = all.find(database);
     if (at == all.end()) {
       return base::fail(base::ErrorCode::not_found,
-                        fmt::format("there was no database {} then", database));
+                        fmt::format("database {} did not exist at that time", database));
     }
     chosen.insert(*at);
   }
@@ -67,7 +67,7 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const Wish& wish) {
     });
     if (at == all.end()) {
       return base::fail(base::ErrorCode::not_found,
-                        fmt::format("there was no keyspace '{}' then", name));
+                        fmt::format("keyspace '{}' did not exist at that time", name));
     }
     chosen.insert(*at);
   }
@@ -78,13 +78,16 @@ base::Result<ByDatabase> choose_databases(ByDatabase all, const Wish& wish) {
 std::string lack_of(const Restored& restored, const Manifest& point, const Wish& wish) {
   const Part* const part = point.find(restored.keyspace ? restored.keyspace->id : kHome);
   if (part == nullptr) {
-    return fmt::format("\n  {}: it was gone at the next point, so only earlier ones have it",
-                       name_of(*restored.keyspace));
+    return fmt::format(
+        "\n  {}: dropped before the next restore point, so only earlier points contain it",
+        name_of(*restored.keyspace));
   }
   // Not even the time of the point: it has later writes as well.
   if (!model::descriptor_of(part->keyspace.replication).has_timestamps && wish.at_ms.has_value()) {
-    return fmt::format("\n  {}: it is leaderless, and as of no time; it comes back without --at",
-                       name_of(part->keyspace));
+    return fmt::format(
+        "\n"
+        "  {}: leaderless keyspaces do not support point-in-time restore; restore it without --at",
+        name_of(part->keyspace));
   }
   if (part->since <= moment_of(point, wish)) {
     return {};
@@ -101,7 +104,7 @@ std::string lack_of(const Restored& restored, const Manifest& point, const Wish&
 
 base::Result<std::uint32_t> choose_point(const Folder& folder, const Wish& wish) {
   if (folder.latest() == 0) {
-    return base::fail(base::ErrorCode::not_found, "the folder has no finished backup");
+    return base::fail(base::ErrorCode::not_found, "the directory has no completed backup");
   }
   if (wish.point != 0 || !wish.at_ms.has_value()) {
     return wish.point != 0 ? wish.point : folder.latest();
@@ -116,7 +119,7 @@ base::Result<std::uint32_t> choose_point(const Folder& folder, const Wish& wish)
     return folder.latest();
   }
   return base::fail(base::ErrorCode::invalid_argument,
-                    fmt::format("{} is later than the latest point, which is of {}",
+                    fmt::format("{} is later than the latest restore point, which was taken at {}",
                                 text_of_moment(codec::last_moment_of(*wish.at_ms)),
                                 text_of_moment(folder.points.rbegin()->second.moment)));
 }
@@ -136,7 +139,7 @@ base::Result<std::vector<Restored>> plan_restore(const Manifest& point,
                                                  const Wish& wish) {
   if (wish.at_ms.value_or(0) > point.moment / codec::kMomentsPerMs) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("{} is later than point {}, which is of {}",
+                      fmt::format("{} is later than point {}, which was taken at {}",
                                   text_of_moment(codec::last_moment_of(*wish.at_ms)), point.number,
                                   text_of_moment(point.moment)));
   }
@@ -160,8 +163,9 @@ base::Result<std::vector<Restored>> plan_restore(const Manifest& point,
   lacks.erase("");
   if (!lacks.empty()) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("point {} does not have everything as of {}:{}\nchoose another "
-                                  "time, or what has this one with --keyspace and --db",
+                      fmt::format("point {} cannot restore all data as of {}:{}\n"
+                                  "choose another time, or use --keyspace and --db to select the "
+                                  "data that covers this time",
                                   point.number, text_of_moment(moment), fmt::join(lacks, "")));
   }
   return plan;

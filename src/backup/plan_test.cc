@@ -49,7 +49,7 @@ TEST_F(Plans, ATimeBelongsToTheFirstPointThatIsNotEarlier) {
   EXPECT_EQ(moment_of(point_, {.at_ms = kNoonMs}), point_.moment);
   EXPECT_EQ(choose_point(folder, {.at_ms = kNoonMs + 1}), 2U);
   EXPECT_THAT(choose_point(folder, {.at_ms = kNoonMs + 60'001}).error().context,
-              HasSubstr("the latest point, which is of 2026-03-01T12:01:00.000Z"));
+              HasSubstr("the latest restore point, which was taken at 2026-03-01T12:01:00.000Z"));
   folder.damaged[3] = "damaged";
   EXPECT_EQ(choose_point(folder, {}), 3U);  // never an older one in silence
 }
@@ -64,23 +64,25 @@ TEST_F(Plans, WhatHasNoHistoryThenIsNamedUnlessItIsLeftOut) {
   add("dropped", 19, 1);
   point_.parts.pop_back();
   Wish wish{.at_ms = kNoonMs - 5000};
-  EXPECT_THAT(refusal(wish),
-              AllOf(HasSubstr("databases 0 to 15: only at 2026-03-01T12:00:00.000Z"),
-                    HasSubstr("'short' (database 18): from 2026-03-01T11:59:59.000Z to"),
-                    HasSubstr("'dropped' (database 19): it was gone"), Not(HasSubstr("'long'"))));
+  EXPECT_THAT(
+      refusal(wish),
+      AllOf(HasSubstr("databases 0 to 15: only at 2026-03-01T12:00:00.000Z"),
+            HasSubstr("'short' (database 18): from 2026-03-01T11:59:59.000Z to"),
+            HasSubstr("'dropped' (database 19): dropped before"), Not(HasSubstr("'long'"))));
   wish.keyspaces = {"long"};
   wish.databases = {17};
   EXPECT_EQ(plan_restore(point_, directory_, wish)->size(), 1U);
   EXPECT_EQ(home_moment_of(point_, wish), point_.moment);
-  EXPECT_THAT(refusal({.keyspaces = {"nope"}}), HasSubstr("no keyspace 'nope'"));
-  EXPECT_THAT(refusal({.databases = {16}}), HasSubstr("no database 16"));
+  EXPECT_THAT(refusal({.keyspaces = {"nope"}}), HasSubstr("keyspace 'nope' did not exist"));
+  EXPECT_THAT(refusal({.databases = {16}}), HasSubstr("database 16 did not exist"));
 }
 
 TEST_F(Plans, ALeaderlessKeyspaceIsAsOfNoTimeNotEvenThatOfItsPoint) {
   add("carts", 23, kNoonMs).replication.kind = model::ReplicationKind::leaderless;
   point_.parts.back().keyspace = directory_.keyspaces.back();
   EXPECT_EQ(plan_restore(point_, directory_, {})->back().database, 23U);
-  EXPECT_THAT(refusal({.at_ms = kNoonMs}), HasSubstr("'carts' (database 23): it is leaderless"));
+  EXPECT_THAT(refusal({.at_ms = kNoonMs}),
+              HasSubstr("'carts' (database 23): leaderless keyspaces do not"));
   EXPECT_TRUE(plan_restore(point_, directory_, {.at_ms = kNoonMs, .databases = {0}}).has_value());
 }
 

@@ -509,46 +509,46 @@ base::Result<LoadReport> run_load(const LoadOptions& options) {
   if (options.endpoints.empty() || options.clients == 0 || options.pipeline == 0 ||
       options.keys == 0 || options.read_ratio < 0 || options.read_ratio > 1) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "a load needs endpoints, clients, pipeline and keys above zero and a read "
+                      "endpoints, clients, pipeline and keys must be above zero, and the read "
                       "ratio between 0 and 1");
   }
   if (options.database != 0 && options.protocol != WireProtocol::redis) {
-    return base::fail(base::ErrorCode::invalid_argument, "only Redis has numbered databases");
+    return base::fail(base::ErrorCode::invalid_argument, "--db is supported only for Redis");
   }
   if (!options.weights.empty() &&
       (!options.balance.has_value() || options.weights.size() != options.endpoints.size() ||
        std::ranges::count(options.weights, 0U) > 0)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "weights need a balance, are above zero, and one for each endpoint");
+                      "--weights requires --balance and one positive weight per endpoint");
   }
   if (std::ranges::any_of(options.stages, [](const RateStage& s) { return s.rate <= 0; }) ||
       (!options.stages.empty() && options.load_keys)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "the rates of an open loop are above zero, and loading has none");
+                      "--rate must be above zero and cannot be combined with --load");
   }
   if (options.protocol == WireProtocol::etcd &&
       (options.value_bytes > kEtcdValueMax ||
        options.pipeline * (options.value_bytes + kEtcdRequestHead) > kEtcdBytesMax)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "etcd is loaded with values of up to 16000 bytes and 48 KiB in flight on a "
-                      "connection: take fewer in a pipeline and more clients");
+                      "etcd benchmarks support values of up to 16000 bytes and 48 KiB in flight "
+                      "per connection: use a smaller --pipeline and more --clients");
   }
   if (options.check_writes && (options.read_ratio > 0 || options.load_keys)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "a run that checks its writes has no reads and is no loading");
+                      "--check-writes cannot be combined with reads or with --load");
   }
   if (!options.command.empty() &&
       (options.protocol != WireProtocol::redis || options.check_writes)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "a command of your own is for Redis only, and is not read back");
+                      "--command is supported only for Redis, and its writes cannot be read back");
   }
   if (options.measures_age &&
       (options.protocol != WireProtocol::redis || !options.command.empty() || options.load_keys ||
        options.read_ratio == 0 || options.read_ratio == 1 ||
        options.value_bytes < internal::kStampBytes)) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "ages are measured with SET and GET of Redis: a read ratio above 0 and below "
-                      "1, and values of 15 bytes or more");
+                      "--staleness requires Redis SET and GET, a read ratio above 0 and below 1, "
+                      "and values of at least 15 bytes");
   }
   return Load(options).run();
 }

@@ -70,6 +70,7 @@ ostraka_module(
     internal/tls_flags.h
   DEPS backup base bench client codec console file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
+    aliases_test.cc
     bench_command_test.cc
     placement_summary_test.cc
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json

@@ -69,34 +69,40 @@ class BackupWatcher final : public backup::Watcher {
 class BackupCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("backup", "The whole cluster as of one moment, and back");
+    CLI::App* app = root.add_subcommand("backup", "Back up and restore a cluster");
     app->require_subcommand(1);
-    create_ = app->add_subcommand("create", "Add a point to a folder, while the cluster serves");
-    list_ = app->add_subcommand("list", "Show the points, and for which times --at works");
-    verify_ = app->add_subcommand("verify", "Read all files and compare their checksums");
-    restore_ = app->add_subcommand("restore", "Write a point into an empty cluster of any size");
+    create_ =
+        app->add_subcommand("create", "Create a full or incremental backup of a running cluster");
+    list_ =
+        app->add_subcommand("list", "List restore points and the time ranges available to --at");
+    verify_ = app->add_subcommand("verify", "Verify the checksums of all backup files");
+    restore_ = app->add_subcommand("restore", "Restore a backup into an empty cluster of any size");
     for (CLI::App* each : {create_, list_, verify_, restore_}) {
-      each->add_option("folder", path_, "The folder of the backups of one cluster")->required();
+      each->add_option("folder", path_, "Backup directory (one per cluster)")->required();
     }
     server_.declare(*create_);
     server_.declare(*restore_);
     for (CLI::App* each : {verify_, restore_}) {
       each->add_option("--point", restoring_.wish.point,
-                       each == verify_ ? "Only this one, and what it stands on"
-                                       : "Its number, as 'backup list' shows it (the latest)")
+                       each == verify_
+                           ? "Verify only this restore point and its base points"
+                           : "Restore point number from 'backup list' (default: the latest)")
           ->check(CLI::Range(1, std::numeric_limits<int>::max()));
     }
     list_->add_flag("--json", as_json_, "Print JSON");
     list_->footer("Example: ostraka backup list /backups/shop");
     verify_->footer(
-        "Exit codes: 0 all is whole, 1 not, 2 wrong flags or no such folder.\n"
+        "Exit codes: 0 intact, 1 damaged, 2 invalid flags or no such directory.\n"
         "Example: ostraka backup verify /backups/shop");
     declare_create();
     declare_restore();
     app->footer(
-        "Exit codes: 0 done, 1 failed or refused, 2 wrong flags or input, 3 no server answered.\n"
-        "Examples:\n  ostraka backup create /backups/shop --endpoint 10.0.0.1:6379\n"
-        "  ostraka backup list /backups/shop\n  ostraka backup verify /backups/shop\n"
+        "Exit codes: 0 success, 1 failed or rejected, 2 invalid flags or input, 3 server "
+        "unreachable.\n"
+        "Examples:\n"
+        "  ostraka backup create /backups/shop --endpoint 10.0.0.1:6379\n"
+        "  ostraka backup list /backups/shop\n"
+        "  ostraka backup verify /backups/shop\n"
         "  ostraka backup restore /backups/shop --endpoint 10.0.1.1:6379 --http 10.0.1.1:8379");
     return app;
   }
@@ -109,7 +115,7 @@ class BackupCommand final : public Command {
       return code;
     }
     if (std::error_code unused; !std::filesystem::is_directory(path_, unused)) {
-      complain(fmt::format("{} is no folder", path_));
+      complain(fmt::format("{} is not a directory", path_));
       return kExitUsage;
     }
     const auto files = file::open_file_system(path_);
@@ -137,55 +143,63 @@ class BackupCommand final : public Command {
 
  private:
   void declare_create() {
-    create_->add_flag("--full", creating_.is_full, "Everything, so that it needs no earlier point");
+    create_->add_flag("--full", creating_.is_full,
+                      "Create a full backup instead of an incremental backup");
     create_
-        ->add_option("--rate-mb", rate_mb_, "MB a second read from the cluster (8); 0 = no bound")
+        ->add_option("--rate-mb", rate_mb_,
+                     "Read rate limit in MB per second; 0 = unlimited (default: 8)")
         ->check(CLI::Range(0.0, 1e6));
-    create_->add_option("--file-mb", file_mb_, "MB read for each file, before compression (64)")
+    create_->add_option("--file-mb", file_mb_, "Uncompressed MB per backup file (default: 64)")
         ->check(CLI::Range(0.01, 1024.0));
     create_
-        ->add_option("--lease", lease_seconds_,
-                     "Seconds for which the cluster keeps the moment for a broken-off backup (600)")
+        ->add_option("--resume-window,--lease", lease_seconds_,
+                     "Seconds for which an interrupted backup can be resumed (default: 600)")
         ->check(CLI::Range(5, 86'400));
     create_
-        ->add_option("--patience", patience_seconds_,
-                     "Seconds for which a cluster that does not serve is asked again (60)")
+        ->add_option("--retry-timeout,--patience", patience_seconds_,
+                     "Seconds to keep retrying while the cluster is unavailable (default: 60)")
         ->check(CLI::Range(0, 86'400));
-    create_->add_flag("--any-clocks", takes_any_clocks_,
-                      "Also when a shard's clock is far ahead; history then has a gap that long");
-    create_->add_flag("--skip-absent", skips_absent_,
-                      "Read leaderless keyspaces without members that are away, and their writes");
+    create_->add_flag(
+        "--allow-clock-skew,--any-clocks", takes_any_clocks_,
+        "Back up even if a shard's clock is far ahead; leaves a gap of that length in the history");
+    create_->add_flag(
+        "--skip-absent", skips_absent_,
+        "Skip unreachable replicas of leaderless keyspaces; writes stored only there are omitted");
     create_->footer(
-        "The first point has everything, later ones what has changed. After a break the same\n"
-        "command goes on where it was, through any node. Leaderless keyspaces have no one moment:\n"
-        "they are read from all members, with every write that was acknowledged before.\n"
-        "Exit codes: 0 done, 1 failed or refused, 2 wrong flags, 3 no server answered.\n"
+        "The first backup is full; later backups are incremental. To resume an interrupted "
+        "backup,\n"
+        "run the same command against any node. Leaderless keyspaces have no consistent snapshot:\n"
+        "they are read from all replicas and include every write acknowledged before the backup.\n"
+        "Exit codes: 0 success, 1 failed or rejected, 2 invalid flags, 3 server unreachable.\n"
         "Example: ostraka backup create /backups/shop --endpoint 10.0.0.1:6379");
   }
 
   void declare_restore() {
-    restore_->add_option(
-        "--http", http_,
-        "HTTP address or URL of any node; needed to make keyspaces and set history");
+    restore_->add_option("--http", http_,
+                         "HTTP address or URL of any node; required to create keyspaces and set "
+                         "their history retention");
     add_http_password_flags(*restore_, restoring_.http.password);
-    restore_->add_option("--at", at_,
-                         "As of this time, where history was kept: 2026-03-01T14:30:00Z, or "
-                         "milliseconds since 1970. Not of leaderless keyspaces");
-    restore_->add_option("--keyspace", restoring_.wish.keyspaces, "Only these keyspaces")
+    restore_->add_option(
+        "--at", at_,
+        "Point-in-time restore: 2026-03-01T14:30:00Z or Unix time in milliseconds. Requires "
+        "retained history; not supported for leaderless keyspaces");
+    restore_->add_option("--keyspace", restoring_.wish.keyspaces, "Restore only these keyspaces")
         ->delimiter(',')
         ->allow_extra_args(false);
-    restore_->add_option("--db", restoring_.wish.databases, "Only these databases")
+    restore_->add_option("--db", restoring_.wish.databases, "Restore only these databases")
         ->delimiter(',')
         ->allow_extra_args(false);
     restore_
-        ->add_option("--spool", restoring_.spool,
-                     "Folder with room for the largest value (TMPDIR, or /tmp)")
+        ->add_option(
+            "--spool", restoring_.spool,
+            "Temporary directory with space for the largest value (default: TMPDIR or /tmp)")
         ->check(CLI::ExistingDirectory);
     restore_->footer(
-        "The files are verified before anything is written. With --keyspace or --db only those\n"
-        "have to be empty, and functions and scripts are left out. After a break the same command\n"
-        "goes on where it was. Keys whose deadline has passed since do not come back.\n"
-        "Exit codes: 0 done, 1 failed or refused, 2 wrong flags or time, 3 no server answered.\n"
+        "The files are verified before anything is written. With --keyspace or --db, only the\n"
+        "selected databases must be empty, and functions and scripts are skipped. To resume an\n"
+        "interrupted restore, run the same command. Keys that have expired are not restored.\n"
+        "Exit codes: 0 success, 1 failed or rejected, 2 invalid flags or time, 3 server "
+        "unreachable.\n"
         "Examples:\n"
         "  ostraka backup restore /backups/shop --endpoint 10.0.1.1:6379 --http 10.0.1.1:8379\n"
         "  ostraka backup restore /backups/shop --db 0 --at 2026-03-01T14:30:00Z");
@@ -208,7 +222,7 @@ class BackupCommand final : public Command {
     }
     const auto time = codec::parse_time(*at_, base::WallTime::from_milliseconds(client::now_ms()));
     if (!time.has_value()) {
-      complain(fmt::format("--at '{}' is no time: give {}", *at_, codec::kTimeForms));
+      complain(fmt::format("--at '{}' is not a valid time: expected {}", *at_, codec::kTimeForms));
       return kExitUsage;
     }
     restoring_.wish.at_ms = time->as_milliseconds();
@@ -257,7 +271,7 @@ class BackupCommand final : public Command {
     }
     if (const base::Status locked = (*files)->lock(); !locked.has_value()) {
       complain(locked.error().code == base::ErrorCode::busy
-                   ? fmt::format("{} is locked: another backup is being made into it", path_)
+                   ? fmt::format("{} is locked: another backup is writing to it", path_)
                    : locked.error().context);
       return kExitFailed;
     }
@@ -282,27 +296,30 @@ class BackupCommand final : public Command {
       // A member that is there, and cannot give what it has, is not absent.
       const char* const way_out =
           !error.context.contains("away: ")
-              ? "; or with --skip-absent when they are stopped, without what only they have"
+              ? ", or stop them and use --skip-absent to omit the writes that only they store"
           : skips_absent_ ? ""
-                          : "; with --skip-absent at once, without what only they have";
+                          : ", or use --skip-absent now to omit the writes that only they store";
       complain(error.context +
-               ". The same command goes on with this backup when they are back or removed" +
+               ". Run the same command to resume this backup when those nodes are back or removed" +
                way_out);
       return kExitFailed;
     }
     if (error.code == base::ErrorCode::connection_refused) {
-      complain(error.context + "; the same command goes on with this backup, through any node");
+      complain(error.context + "; run the same command against any node to resume this backup");
       return kExitUnreachable;
     }
     if (error.code == base::ErrorCode::clocks_differ) {
       complain(error.context +
-               "; run a time service on every node. --any-clocks makes the backup all the same, "
-               "but for that long no read or restore at a time has what is written behind it");
+               "; synchronize the clocks of all nodes. --allow-clock-skew creates the backup "
+               "anyway, but for that length of time later writes are invisible to historical reads "
+               "and point-in-time restores");
       return kExitFailed;
     }
-    complain(error.code == base::ErrorCode::corruption
-                 ? error.context + "; --full makes a point that needs no earlier one"
-                 : error.context);
+    complain(
+        error.code == base::ErrorCode::corruption
+            ? error.context +
+                  "; use --full to create a backup that does not depend on earlier restore points"
+            : error.context);
     return kExitFailed;
   }
 

@@ -174,7 +174,7 @@ void print_report(const LoadReport& report) {
     print_ages(*report.age, report.reads);
   }
   print_endpoints(report);
-  std::printf("client       %.2f CPU-microseconds an operation\n", number("client_cpu_us_per_op"));
+  std::printf("client       %.2f CPU-microseconds per operation\n", number("client_cpu_us_per_op"));
 }
 
 bool choose_endpoints(BenchArguments& arguments) {
@@ -309,7 +309,7 @@ base::Status read_bench_arguments(BenchArguments& arguments) {
   };
   arguments.load.command = split(arguments.command, ' ');
   if (!choose_endpoints(arguments)) {
-    return wrong("give one of --redis, --etcd, --zookeeper");
+    return wrong("specify only one of --redis, --etcd, --zookeeper");
   }
   if (!choose_distribution(arguments)) {
     return wrong("--distribution '" + arguments.distribution +
@@ -325,14 +325,13 @@ base::Status read_bench_arguments(BenchArguments& arguments) {
                  "weighted-least-connections, source, latency");
   }
   if (!choose_weights(arguments)) {
-    return wrong(
-        "--weights '" + arguments.weights +
-        "': the weighted policies of --balance take a number above zero for each endpoint, "
-        "as 3,1,1, and the others none");
+    return wrong("--weights '" + arguments.weights +
+                 "': the weighted --balance policies require one positive weight per endpoint, "
+                 "such as 3,1,1; other policies take no weights");
   }
   if (!choose_rate(arguments)) {
     return wrong("--rate '" + arguments.rate +
-                 "' is no RATE, nor RATE:SECONDS[,...] without --warmup");
+                 "' is invalid: expected RATE, or RATE:SECONDS[,...] without --warmup");
   }
   return {};
 }
@@ -368,12 +367,12 @@ int run_bench(BenchArguments arguments) {
   if (report->writes > 0) {
     // Not on the standard output: that is the report's.
     std::fputs(
-        "bench: the keys that it wrote are left in the database: 'k' and 15 digits, such as "
+        "bench: the benchmark keys remain in the database: 'k' followed by 15 digits, such as "
         "k000000000000042\n",
         stderr);
   }
   if (report->operations == 0) {
-    complain("bench: nothing was answered; are these the right addresses?");
+    complain("bench: no request was answered; check the addresses");
   }
   const bool good = report->errors == 0 && report->lost == 0 && report->unchecked == 0;
   return report->operations > 0 && good ? kExitOk : kExitFailed;
@@ -387,52 +386,53 @@ class BenchCommand final : public Command {
     CLI::App* app = root.add_subcommand("bench", "Generate load and report throughput and latency");
     bench::LoadOptions& load = arguments_.load;
     declare_endpoints(*app);
-    app->add_option("--clients", load.clients, "Connections")
+    app->add_option("--clients", load.clients, "Number of client connections")
         ->check(above_zero())
         ->capture_default_str();
-    app->add_option("--pipeline", load.pipeline, "Requests in flight on each connection")
+    app->add_option("--pipeline", load.pipeline, "Requests in flight per connection")
         ->check(above_zero())
         ->capture_default_str();
-    app->add_option("--value-size", load.value_bytes, "Bytes of a value")
+    app->add_option("--value-size", load.value_bytes, "Value size in bytes")
         ->check(zero_or_more())
         ->capture_default_str();
     app->add_option("--keys", load.keys, "Number of keys")
         ->check(above_zero())
         ->capture_default_str();
-    app->add_option("--read-ratio", load.read_ratio, "Share of reads, 0 to 1")
+    app->add_option("--read-ratio", load.read_ratio, "Fraction of requests that are reads, 0 to 1")
         ->check(CLI::Range(0.0, 1.0))
         ->capture_default_str();
-    app->add_option("--distribution", arguments_.distribution, "uniform, zipfian or sequential")
+    app->add_option("--distribution", arguments_.distribution,
+                    "Key distribution: uniform, zipfian or sequential")
         ->capture_default_str();
-    app->add_option("--duration", load.seconds, "Seconds that are measured")
+    app->add_option("--duration", load.seconds, "Measurement time in seconds")
         ->check(above_zero())
         ->capture_default_str();
-    app->add_option("--warmup", load.warmup_seconds, "Seconds before that")
+    app->add_option("--warmup", load.warmup_seconds, "Warm-up time in seconds")
         ->check(zero_or_more())
         ->capture_default_str();
     app->add_option("--rate", arguments_.rate,
-                    "Open loop: operations a second in all, or RATE:SECONDS[,...] one after the "
-                    "other; 0 = as fast as answers come");
-    app->add_option("--backlog", load.backlog_seconds,
-                    "Seconds after which what is due and found no room is given up, unsent")
+                    "Open-loop rate in total operations per second, or a sequence "
+                    "RATE:SECONDS[,...]; 0 = closed loop");
+    app->add_option(
+           "--backlog", load.backlog_seconds,
+           "Seconds that a due request may wait before it is dropped and counted as unsent")
         ->check(zero_or_more())
         ->capture_default_str();
-    app->add_option("--seed", load.seed, "Of keys and of the mix")
+    app->add_option("--seed", load.seed, "Random seed for keys and the read/write mix")
         ->check(zero_or_more())
         ->capture_default_str();
     add_user_flag(*app, load.user);
     add_password_flags(*app, load.password);
     tls_.declare(*app);
-    app->add_option(
-           "--consistency", arguments_.consistency,
-           "Of reads: linearizable, bounded:500ms or any (READONLY; etcd and ZooKeeper: what "
-           "the member has)")
+    app->add_option("--consistency", arguments_.consistency,
+                    "Read consistency: linearizable, bounded:500ms or any (uses READONLY; local "
+                    "reads for etcd and ZooKeeper)")
         ->capture_default_str();
     declare_work(*app);
     app->add_flag("--json", arguments_.json, "Print the report as JSON");
     app->footer(
-        "Keys have 16 bytes. With --rate requests are due at fixed times and latency counts from "
-        "the due time (no coordinated omission).\n"
+        "Keys are 16 bytes long. With --rate, requests follow a fixed schedule and latency is "
+        "measured from the scheduled time (no coordinated omission).\n"
         "Examples:\n"
         "  ostraka bench --clients 64 --duration 10\n"
         "  ostraka bench --redis 127.0.0.1:6379,127.0.0.1:6380 --read-ratio 0.5 --distribution "
@@ -441,7 +441,7 @@ class BenchCommand final : public Command {
         "  ostraka bench --rate 7000:10,20000:10,7000:20 --pipeline 256\n"
         "  ostraka bench --redis 127.0.0.1:6401,127.0.0.1:6402 --db 18 --balance "
         "least-connections\n"
-        "Exit codes: 0 done, 1 errors occurred, 2 usage, 3 nobody answers.");
+        "Exit codes: 0 success, 1 errors occurred, 2 invalid flags, 3 server unreachable.");
     return app;
   }
   int run() override {
@@ -458,29 +458,30 @@ class BenchCommand final : public Command {
   void declare_work(CLI::App& app) {
     bench::LoadOptions& load = arguments_.load;
     app.add_option("--command", arguments_.command,
-                   "Send this in place of SET and GET: words between blanks, in which __key__, "
-                   "__value__ and __random__ (12 digits) are filled in");
-    app.add_flag("--age", load.measures_age,
-                 "Tell how old the reads were, as a histogram; with --read-ratio and few --keys");
+                   "Send this command instead of SET and GET. Arguments are separated by spaces; "
+                   "__key__, __value__ and __random__ (12 digits) are substituted");
+    app.add_flag("--staleness,--age", load.measures_age,
+                 "Report a histogram of read staleness; use with --read-ratio and few --keys");
     app.add_flag("--load", load.load_keys, "Write every key once, in order, and stop");
     app.add_flag("--check-writes", load.check_writes,
-                 "Write only new keys and read every acknowledged one back in the end");
+                 "Write only new keys and verify every acknowledged write at the end");
   }
 
   void declare_endpoints(CLI::App& app) {
-    app.add_option("--redis", arguments_.redis, "HOST:PORT[,...] (default 127.0.0.1:6379)");
-    app.add_option("--etcd", arguments_.etcd, "Load an etcd cluster instead: HOST:PORT[,...]");
-    app.add_option("--zookeeper", arguments_.zookeeper, "Load ZooKeeper instead: HOST:PORT[,...]");
-    app.add_option("--db", arguments_.load.database, "Database or keyspace: its number for SELECT")
+    app.add_option("--redis", arguments_.redis,
+                   "Redis endpoints: HOST:PORT[,...] (default: 127.0.0.1:6379)");
+    app.add_option("--etcd", arguments_.etcd, "Benchmark etcd instead: HOST:PORT[,...]");
+    app.add_option("--zookeeper", arguments_.zookeeper,
+                   "Benchmark ZooKeeper instead: HOST:PORT[,...]");
+    app.add_option("--db", arguments_.load.database, "Database number to SELECT")
         ->check(zero_or_more())
         ->capture_default_str();
-    app.add_option(
-        "--balance", arguments_.balance,
-        "Connect each client to all endpoints and send each request to one by this "
-        "policy: round-robin, weighted, random, least-connections, "
-        "weighted-least-connections, source, latency (default: a client stays with one)");
+    app.add_option("--balance", arguments_.balance,
+                   "Connect each client to all endpoints and balance requests with this policy: "
+                   "round-robin, weighted, random, least-connections, weighted-least-connections, "
+                   "source, latency (default: one endpoint per client)");
     app.add_option("--weights", arguments_.weights,
-                   "Of the endpoints, for the weighted policies: 3,1,1");
+                   "Endpoint weights for the weighted policies, such as 3,1,1");
   }
 
   BenchArguments arguments_;

@@ -37,18 +37,20 @@ std::string version_text(const Json& status) {
   }
   return known <= in_force || status["nodes"].empty()
              ? std::to_string(in_force)
-             : fmt::format("{} (every node knows {})", in_force, known);
+             : fmt::format("{} (every node supports {})", in_force, known);
 }
 
 class StatusCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app =
-        root.add_subcommand("status", "Show the nodes of a cluster, and how its shards are");
+        root.add_subcommand("status", "Show the status of the nodes and shards of a cluster");
     endpoint_.declare(*app);
     app->footer(
-        "Exit codes: 0 answered, 3 no server answered.\n"
-        "Examples:\n  ostraka status\n  ostraka status --endpoint 127.0.0.1:8401 --json");
+        "Exit codes: 0 success, 3 server unreachable.\n"
+        "Examples:\n"
+        "  ostraka status\n"
+        "  ostraka status --endpoint 127.0.0.1:8401 --json");
     return app;
   }
   int run() override {
@@ -99,14 +101,14 @@ class StatusCommand final : public Command {
 class LeaderCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("leader", "Leadership");
-    CLI::App* transfer = app->add_subcommand("transfer", "Hand leadership to a node");
+    CLI::App* app = root.add_subcommand("leader", "Manage the leadership of the meta shard");
+    CLI::App* transfer = app->add_subcommand("transfer", "Transfer leadership to another node");
     transfer->add_option("--to", to_, "Name of a voter")->required();
     transfer->footer("Example: ostraka leader transfer --to n2 --endpoint 127.0.0.1:8401");
     endpoint_.declare(*transfer);
     app->require_subcommand(1);
     app->footer(
-        "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
+        "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
         "Example: ostraka leader transfer --to n2 --endpoint 127.0.0.1:8401");
     return app;
   }
@@ -130,12 +132,12 @@ class LeaderCommand final : public Command {
 class MemberCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("member", "Members of the cluster");
+    CLI::App* app = root.add_subcommand("member", "Manage cluster membership");
     app->require_subcommand(1);
-    list_ = app->add_subcommand("list", "Show voters and learners");
-    add_ = app->add_subcommand("add", "Admit a node as a learner; then start it with --join");
-    promote_ = app->add_subcommand("promote", "Make a learner a voter");
-    remove_ = app->add_subcommand("remove", "Remove a member for good");
+    list_ = app->add_subcommand("list", "List voters and learners");
+    add_ = app->add_subcommand("add", "Add a node as a learner; then start it with --join");
+    promote_ = app->add_subcommand("promote", "Promote a learner to voter");
+    remove_ = app->add_subcommand("remove", "Remove a member permanently");
     for (CLI::App* each : {list_, add_, promote_, remove_}) {
       endpoint_.declare(*each);
     }
@@ -146,15 +148,18 @@ class MemberCommand final : public Command {
     for (CLI::App* each : {add_, promote_, remove_}) {
       each->add_option("name,--name", name_, "Name of the node")->required();
     }
-    remove_->add_flag("--force", force_,
-                      "Do not ask at a terminal if the node may hold the only copy of some writes");
-    add_->add_option("--peer,--address", address_, "HOST:PORT where its peers reach it")
+    remove_->add_flag(
+        "--force", force_,
+        "Skip the confirmation prompt when the node may hold the only replica of some writes");
+    add_->add_option("--peer,--address", address_, "Peer address of the node, as HOST:PORT")
         ->required();
     app->footer(
-        "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
-        "Examples:\n  ostraka member list\n"
+        "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
+        "Examples:\n"
+        "  ostraka member list\n"
         "  ostraka member add n4 --peer 10.0.0.4:7379\n"
-        "  ostraka member promote n4\n  ostraka member remove n1");
+        "  ostraka member promote n4\n"
+        "  ostraka member remove n1");
     return app;
   }
   int run() override {
@@ -168,7 +173,7 @@ class MemberCommand final : public Command {
       call.path = promote_->parsed() ? "/admin/member/promote" : "/admin/member/remove";
     }
     if (remove_->parsed() && !is_removal_confirmed()) {
-      complain("nothing was done");
+      complain("nothing was changed");
       return kExitFailed;
     }
     Json answer;

@@ -43,9 +43,10 @@ base::Result<std::vector<std::string>> words_of_consistency(const std::string& t
                                       std::to_string(unit == "s" ? value * 1000 : value)};
     }
   }
-  return base::fail(base::ErrorCode::invalid_argument,
-                    "--consistency '" + text +
-                        "': linearizable, stale, or bounded with a time such as bounded:500ms");
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      "--consistency '" + text +
+          "': expected linearizable, stale, or a staleness bound such as bounded:500ms");
 }
 
 int code_of_reply(std::string_view error) {
@@ -62,14 +63,15 @@ class DataCommand : public Command {
  protected:
   void declare_common(CLI::App& app) {
     server_.declare(app);
-    app.add_option("--db", database_, "Number of the database or keyspace (0)")
+    app.add_option("--db", database_, "Database or keyspace number (default: 0)")
         ->check(zero_or_more());
   }
   void declare_consistency(CLI::App& app) {
-    CLI::Option* consistency = app.add_option("--consistency", consistency_,
-                                              "linearizable (default), stale, or bounded:500ms");
+    CLI::Option* consistency =
+        app.add_option("--consistency", consistency_,
+                       "Read consistency: linearizable (default), stale, or bounded:500ms");
     app.add_flag("--any", any_,
-                 "Whatever this node has, however old: needs no leader and no quorum")
+                 "Read the local replica, however stale; requires no leader or quorum")
         ->excludes(consistency);
   }
 
@@ -132,8 +134,8 @@ class DataCommand : public Command {
 };
 
 constexpr const char* kCodes =
-    "Exit codes: 0 done, 1 failed or absent, 2 wrong flags, 3 no server, leader or quorum,\n"
-    "4 unknown outcome.\n";
+    "Exit codes: 0 success, 1 failed or key not found, 2 invalid flags,\n"
+    "3 no server, leader or quorum, 4 outcome unknown.\n";
 
 class GetCommand final : public DataCommand {
  public:
@@ -174,8 +176,7 @@ class PutCommand final : public DataCommand {
     CLI::App* app = root.add_subcommand("put", "Write a key");
     app->add_option("KEY", key_, "The key")->required();
     app->add_option("VALUE", value_, "The value")->required();
-    app->add_option("--expire-ms", expire_ms_, "The key goes after so many milliseconds")
-        ->check(above_zero());
+    app->add_option("--expire-ms", expire_ms_, "TTL in milliseconds")->check(above_zero());
     declare_common(*app);
     app->footer(std::string(kCodes) +
                 "Example: ostraka put greeting hello --endpoint 127.0.0.1:6401");
@@ -207,7 +208,7 @@ class PutCommand final : public DataCommand {
 class DelCommand final : public DataCommand {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("del", "Remove keys; prints how many there were");
+    CLI::App* app = root.add_subcommand("del", "Delete keys and print the number deleted");
     app->add_option("KEYS", keys_, "The keys")->required();
     declare_common(*app);
     app->footer(std::string(kCodes) + "Example: ostraka del greeting farewell");
@@ -234,10 +235,10 @@ class DelCommand final : public DataCommand {
 class ScanCommand final : public DataCommand {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("scan", "List keys, each once");
-    app->add_option("PATTERN", pattern_, "Glob pattern (*)");
-    app->add_option("--limit", limit_, "At most so many keys")->check(above_zero());
-    app->add_flag("--values", values_, "Print the values too, behind a tab");
+    CLI::App* app = root.add_subcommand("scan", "List keys without duplicates");
+    app->add_option("PATTERN", pattern_, "Glob pattern (default: *)");
+    app->add_option("--limit", limit_, "Maximum number of keys")->check(above_zero());
+    app->add_flag("--values", values_, "Also print each value, separated by a tab");
     app->add_flag("--raw", is_raw_, "Do not escape control characters and invalid UTF-8");
     declare_common(*app);
     declare_consistency(*app);
@@ -258,7 +259,7 @@ class ScanCommand final : public DataCommand {
         return code;
       }
       if (page.items.size() != 2) {
-        complain("the answer to SCAN is no page");
+        complain("malformed reply to SCAN");
         return kExitFailed;
       }
       cursor = page.items[0].text;

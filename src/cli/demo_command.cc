@@ -28,30 +28,33 @@ void say(const std::string& line) {
 class DemoCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app =
-        root.add_subcommand("demo", "Start a cluster, load data, kill the leader, check it all");
-    app->add_option("--nodes", nodes_, "Number of nodes (3)")->check(CLI::Range(3, 9));
-    app->add_option("--engine", engine_,
-                    "Replication engine: " + protocol::engine_names() + " (" + engine_ + ")");
+    CLI::App* app = root.add_subcommand(
+        "demo", "Start a cluster, load data, kill the leader and verify the data");
+    app->add_option("--nodes", nodes_, "Number of nodes (default: 3)")->check(CLI::Range(3, 9));
+    app->add_option(
+        "--engine", engine_,
+        "Replication engine: " + protocol::engine_names() + " (default: " + engine_ + ")");
     app->add_flag("--keep", keep_, "Leave the cluster running");
     app->footer(
         "Starts real server processes on free loopback ports, with their data in a temporary\n"
-        "folder. Exit codes: 0 everything acknowledged was found on every node, 1 not so.\n"
-        "Examples:\n  ostraka demo\n  ostraka demo --nodes 5 --keep\n  ostraka demo --engine "
-        "multi-paxos");
+        "directory. Exit codes: 0 every node has every acknowledged write, 1 otherwise.\n"
+        "Examples:\n"
+        "  ostraka demo\n"
+        "  ostraka demo --nodes 5 --keep\n"
+        "  ostraka demo --engine multi-paxos");
     return app;
   }
 
   int run() override {
     if (protocol::find_engine(engine_) == nullptr) {
-      complain("--engine '" + engine_ + "': one of " + protocol::engine_names());
+      complain("--engine '" + engine_ + "': expected one of " + protocol::engine_names());
       return kExitUsage;
     }
     std::string folder = (std::filesystem::temp_directory_path() / "ostraka-demo.000000").string();
     // mkdtemp wants six times this letter at the end.
     folder.replace(folder.size() - 6, 6, std::string(6, 'X'));
     if (::mkdtemp(folder.data()) == nullptr) {
-      complain("cannot make a temporary folder " + folder);
+      complain("cannot create the temporary directory " + folder);
       return kExitFailed;
     }
     int code = kExitFailed;
@@ -66,7 +69,7 @@ class DemoCommand final : public Command {
       std::error_code ignored;
       std::filesystem::remove_all(folder, ignored);
     } else if (!keep_) {
-      say("data and messages of the servers are left in " + folder);
+      say("server data and logs are kept in " + folder);
     }
     return code;
   }
@@ -131,7 +134,7 @@ bool DemoCommand::load_and_kill(DemoCluster& cluster, BulkLoader& loader, std::s
   if (!loaded) {
     complain("a batch was not acknowledged within a minute");
   } else if (killed == cluster.nodes().size()) {
-    complain("the load was over before the leader could be killed");
+    complain("loading finished before the leader could be killed");
     return false;
   }
   return loaded;
@@ -143,7 +146,7 @@ int DemoCommand::tell_story(DemoCluster& cluster) {
   if (!start_all(cluster)) {
     return kExitFailed;
   }
-  say(fmt::format("2. Loading {} records with {}, killing the leader in the middle", kDemoRecords,
+  say(fmt::format("2. Loading {} records with {}, killing the leader during the load", kDemoRecords,
                   stock ? "redis-cli --pipe" : "the built-in client (redis-cli is not installed)"));
   BulkLoader loader(cluster.nodes(), stock);
   Probe probe(cluster.nodes());
@@ -156,7 +159,7 @@ int DemoCommand::tell_story(DemoCluster& cluster) {
     return kExitFailed;
   }
   const std::size_t leader = cluster.find_leader();
-  say(fmt::format("3. {} records acknowledged; leader now: {}; starting {} again",
+  say(fmt::format("3. {} records acknowledged; new leader: {}; restarting {}",
                   loader.acknowledged(),
                   leader < cluster.nodes().size() ? cluster.nodes()[leader].name : "none",
                   cluster.nodes()[killed].name));
@@ -197,16 +200,16 @@ int DemoCommand::verify(const DemoCluster& cluster, const BulkLoader& loader, co
                         !found ? "LOST " + linear.problem + own.problem : "ok");
     say(fmt::format("  {} read", node.name));
   }
-  say("\n  What was verified");
+  say("\n  Verification results");
   say(fmt::format("  {:<40} {:>10}", "records acknowledged to the loader", loader.acknowledged()));
-  say(fmt::format("  {:<40} {:>10}", "single writes acknowledged meanwhile", probe.acknowledged()));
-  say(fmt::format("  {:<40} {:>10}", "batches sent again after the kill",
-                  loader.repeated_batches()));
+  say(fmt::format("  {:<40} {:>10}", "concurrent single writes acknowledged",
+                  probe.acknowledged()));
+  say(fmt::format("  {:<40} {:>10}", "batches retried after the kill", loader.repeated_batches()));
   say(fmt::format("  {:<40} {:>7.0f} ms", "longest gap between acknowledged writes",
                   probe.longest_gap_ms()));
-  say(fmt::format("\n  {:<5} {:<20} {:>17} {:>17}", "node", "", "linearizable", "own copy"));
+  say(fmt::format("\n  {:<5} {:<20} {:>17} {:>17}", "node", "", "linearizable", "local replica"));
   fmt::print("{}", rows);
-  say(all_found ? "\nEvery acknowledged write is there, with the right value, on every node."
+  say(all_found ? "\nEvery acknowledged write is present, with the correct value, on every node."
                 : "\nACKNOWLEDGED WRITES ARE MISSING.");
   return all_found ? kExitOk : kExitFailed;
 }

@@ -19,19 +19,19 @@ namespace {
 class ExportCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("export", "Write the keys into a file that Redis reads");
-    app->add_option("file", path_, "The file, such as dump.rdb")->required();
+    CLI::App* app = root.add_subcommand("export", "Export all keys to a Redis RDB file");
+    app->add_option("file", path_, "Output file, such as dump.rdb")->required();
     server_.declare(*app);
-    app->add_flag("--force", forces_, "The file may be there already: it is replaced");
+    app->add_flag("--force", forces_, "Overwrite the file if it exists");
     app->add_option("--target", target_,
-                    "The reader: 'old' (Redis before 8.8, Valkey before 9.1) or 'new'. Needed only "
-                    "for streams with fields of certain lengths")
+                    "Server that will read the file: 'old' (Redis before 8.8, Valkey before 9.1) "
+                    "or 'new'. Required only for streams with fields of certain lengths")
         ->check(CLI::IsMember({"old", "new"}));
     app->footer(
-        "Databases 0 to 15 and the libraries of functions, as Redis 7.0 writes them. Clients go\n"
-        "on meanwhile: each key is in the file as it was when its turn came. The export fails\n"
-        "if it finds fewer keys than the server counts.\n"
-        "Exit codes: 0 done, 1 failed, 2 wrong flags, 3 no server answered.\n"
+        "Exports databases 0 to 15 and the function libraries in the Redis 7.0 format. The export\n"
+        "is not a snapshot: clients keep running, and each key has the value that it had when it\n"
+        "was read. The export fails if it finds fewer keys than the server counts.\n"
+        "Exit codes: 0 success, 1 failed, 2 invalid flags, 3 server unreachable.\n"
         "Example: ostraka export dump.rdb --endpoint 10.0.0.1:6379");
     return app;
   }
@@ -43,7 +43,7 @@ class ExportCommand final : public Command {
     }
     std::error_code unused;
     if (!forces_ && std::filesystem::exists(path_, unused)) {
-      complain(fmt::format("{} is there already: --force replaces it", path_));
+      complain(fmt::format("{} already exists: use --force to overwrite it", path_));
       return kExitUsage;
     }
     client::RedisClient client;
@@ -57,9 +57,9 @@ class ExportCommand final : public Command {
       complain(fmt::format("no file was written: {}", copied.error().context));
       return kExitFailed;
     }
-    fmt::print("{}: {} keys, libraries of functions: {}\n", path_, copied->keys, copied->libraries);
+    fmt::print("{}: {} keys, function libraries: {}\n", path_, copied->keys, copied->libraries);
     if (copied->timed_hashes != 0) {
-      fmt::print("hashes with fields that expire: {}; Redis reads this file from 7.4 on\n",
+      fmt::print("hashes with field TTLs: {}; this file requires Redis 7.4 or later\n",
                  copied->timed_hashes);
     }
     return kExitOk;

@@ -39,34 +39,38 @@ namespace {
 class ImportCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("import", "Copy the keys of a Redis into the cluster");
+    CLI::App* app = root.add_subcommand("import", "Import keys from Redis");
     CLI::Option* source = app->add_option("source", source_,
-                                          "An RDB file, an append-only file or its folder, or "
+                                          "An RDB file, an append-only file or its directory, or "
                                           "redis[s]://[[USER]:PASSWORD@]HOST:PORT");
     target_.declare(*app);
     source_tls_.declare(*app);
     app->add_option("--db", databases_.only,
-                    "Write database 0 of the source into this database or keyspace number")
+                    "Import database 0 of the source into this database or keyspace number")
         ->check(zero_or_more());
     app->add_flag("--replace", replaces_,
-                  "Databases may have keys already: those of the same name are replaced");
-    app->add_flag("--follow", follows_,
-                  "Go on behind a running Redis with all that it writes, until Ctrl-C");
+                  "Allow non-empty target databases and overwrite keys with the same name");
+    app->add_flag(
+        "--follow", follows_,
+        "After the initial load, keep replicating writes from the running Redis until Ctrl-C");
     app->add_flag("--one-node", takes_one_node_,
-                  "Of a Redis Cluster, import only the named server instead of all masters");
+                  "Import only the named server of a Redis Cluster instead of all masters");
     app->add_flag("--finish", finishes_,
-                  "Without a source: release the deadlines that a broken-off --follow held back")
+                  "Release the TTLs that an interrupted --follow deferred; takes no source")
         ->excludes(source);
-    app->add_option("--spool", spool_,
-                    "Folder with room for the dump of a running Redis (TMPDIR, or /tmp)");
+    app->add_option(
+        "--spool", spool_,
+        "Temporary directory with space for the dump of a running Redis (default: TMPDIR or /tmp)");
     app->footer(
-        "The source is read to its end before anything is written. A running Redis gives its keys\n"
-        "as they are at one moment when it takes replicas from this user, else each as it is when\n"
-        "its turn comes. Its password may stand in OSTRAKA_SOURCE_PASSWORD instead.\n"
-        "With --follow only the source lets keys expire, until the command has ended. Keep the\n"
+        "The whole source is validated before anything is written. A running Redis provides a\n"
+        "consistent snapshot if this user may replicate from it; otherwise its keys are read one\n"
+        "by one. The source password can also be set in OSTRAKA_SOURCE_PASSWORD.\n"
+        "With --follow, only the source expires keys until the command ends. Keep the\n"
         "source running until then: its replication offset proves that no write is missing.\n"
-        "Exit codes: 0 done, 1 not or not all, 2 wrong flags or input, 3 no server answered.\n"
-        "Examples:\n  ostraka import /var/lib/redis/dump.rdb\n"
+        "Exit codes: 0 success, 1 failed or incomplete, 2 invalid flags or input, 3 server "
+        "unreachable.\n"
+        "Examples:\n"
+        "  ostraka import /var/lib/redis/dump.rdb\n"
         "  ostraka import /var/lib/redis/appendonlydir\n"
         "  ostraka import redis://10.0.0.7:6379 --endpoint 10.0.0.1:6379 --follow");
     return app;
@@ -82,7 +86,7 @@ class ImportCommand final : public Command {
       return code == kExitOk ? release(held_deadlines(/*of_all_kinds=*/true)) : code;
     }
     if (source_.empty()) {
-      complain("source is required: a file dump.rdb, an append-only file, or redis://HOST:PORT");
+      complain("source is required: an RDB file, an append-only file, or redis://HOST:PORT");
       return kExitUsage;
     }
     if (const int code = source_.contains("://") ? fetch() : open_files(); code != kExitOk) {
@@ -157,11 +161,11 @@ class ImportCommand final : public Command {
   int release(migrate::HeldDeadlines held) const {
     const auto released = migrate::release_deadlines(target_.server(), held);
     if (!released.has_value()) {
-      complain(fmt::format("{}; keys do not expire until {} has run", released.error().context,
+      complain(fmt::format("{}; keys do not expire until you run {}", released.error().context,
                            migrate::release_command(databases_)));
       return kExitFailed;
     }
-    fmt::print("released: {} deadlines\n", *released);
+    fmt::print("released: {} TTLs\n", *released);
     return kExitOk;
   }
 
@@ -179,14 +183,14 @@ class ImportCommand final : public Command {
     } else if (source_tls_.is_given()) {
       // Else the password would go in the clear for whoever thinks that it does not.
       return base::fail(base::ErrorCode::invalid_argument,
-                        "--source-cacert and --source-cert need a source rediss://HOST:PORT");
+                        "--source-cacert and --source-cert require a rediss://HOST:PORT source");
     }
     return server;
   }
 
   int open_files() {
     if (follows_) {
-      complain("--follow needs a running Redis: redis://HOST:PORT");
+      complain("--follow requires a running Redis: redis://HOST:PORT");
       return kExitUsage;
     }
     auto parts = migrate::open_source_files(source_);
@@ -247,7 +251,7 @@ class ImportCommand final : public Command {
     finds_unfinished_ = reply.is_error() || reply.integer != 0;  // in doubt, look at all keys
     if (reply.integer != 0) {
       complain(
-          fmt::format("an earlier import has not ended: {}", migrate::how_to_release(databases_)));
+          fmt::format("an earlier import did not finish: {}", migrate::how_to_release(databases_)));
     }
     for (const std::uint64_t database : written_databases()) {
       if (const int code = ask_in(client, database, {"RANDOMKEY"}, reply); code != kExitOk) {
@@ -259,12 +263,12 @@ class ImportCommand final : public Command {
       // INCR or RPUSH would build on a key that is there, and FLUSHDB would delete the others.
       if (reply.kind != client::Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
         complain(fmt::format(
-            "database {} has keys already, such as '{}': {}", database,
+            "database {} already has keys, such as '{}': {}", database,
             console::printable(reply.text),
             survey_.commands > 0
-                ? "the commands of an append-only file need an empty database: empty it in the "
+                ? "replaying an append-only file requires an empty database: empty it in the "
                   "cluster, or run BGREWRITEAOF on the source first and use --replace"
-                : "with --replace those of the same name are replaced, and the others stay"));
+                : "use --replace to overwrite keys with the same name and keep the others"));
         return kExitFailed;
       }
     }
@@ -316,17 +320,17 @@ class ImportCommand final : public Command {
     status = status.has_value() ? loader.finish() : status;
     progress.end();
     if (!status.has_value()) {
-      complain(fmt::format("{} of {} keys were sent, then: {}; {}", sent_, survey_.keys - expired_,
-                           status.error().context,
-                           survey_.commands > 0 ? "empty the target databases and begin again"
-                                                : "begin again with --replace"));
+      complain(fmt::format("failed after sending {} of {} keys: {}; {}", sent_,
+                           survey_.keys - expired_, status.error().context,
+                           survey_.commands > 0 ? "empty the target databases and import again"
+                                                : "import again with --replace"));
       return kExitFailed;
     }
-    fmt::print("imported: {} keys, databases: {}, libraries of functions: {}, expired before: {}\n",
+    fmt::print("imported: {} keys, databases: {}, function libraries: {}, already expired: {}\n",
                sent_, written_databases().size(), survey_.libraries.size(), expired_);
     lacks_some_ = refusals.count() > 0;
     if (lacks_some_) {
-      complain(fmt::format("{} of them were not taken", refusals.count()));
+      complain(fmt::format("{} of them were rejected", refusals.count()));
     }
     return kExitOk;
   }
@@ -340,7 +344,7 @@ class ImportCommand final : public Command {
         return {};
       }
       if (migrate::Following::is_end_asked_for()) {
-        return base::fail(base::ErrorCode::cancelled, "asked to end");
+        return base::fail(base::ErrorCode::cancelled, "interrupted");
       }
       if (!applies_commands() && migrate::has_expired(*piece)) {
         ++expired_;

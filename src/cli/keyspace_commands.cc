@@ -29,7 +29,7 @@ namespace {
 using Json = nlohmann::ordered_json;
 
 constexpr const char* kExitCodes =
-    "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n";
+    "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n";
 
 int show_list(const AdminEndpoint& endpoint, const char* what,
               const std::vector<const char*>& columns,
@@ -63,20 +63,21 @@ int show_list(const AdminEndpoint& endpoint, const char* what,
 class KeyspaceCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("keyspace", "Keyspaces that are cut into shards");
+    CLI::App* app = root.add_subcommand("keyspace", "Manage keyspaces");
     app->require_subcommand(1);
-    list_ = app->add_subcommand("list", "Show them");
-    create_ = app->add_subcommand("create", "Make one; clients reach it by SELECT with its number");
-    drop_ = app->add_subcommand("drop", "Delete one with all of its data");
+    list_ = app->add_subcommand("list", "List keyspaces");
+    create_ = app->add_subcommand("create",
+                                  "Create a keyspace; clients SELECT it by its database number");
+    drop_ = app->add_subcommand("drop", "Delete a keyspace and all of its data");
     for (CLI::App* each : {list_, create_, drop_}) {
       endpoint_.declare(*each);
     }
     for (CLI::App* each : {create_, drop_}) {
-      each->add_option("name,--name", name_, "Its name")->required();
+      each->add_option("name,--name", name_, "Keyspace name")->required();
     }
     declare_create();
     changes_.declare(*app);
-    drop_->add_flag("--yes", sure_, "Do not ask");
+    drop_->add_flag("--yes", sure_, "Skip the confirmation prompt");
     list_->footer("Example: ostraka keyspace list --endpoint 127.0.0.1:8401");
     drop_->footer("Example: ostraka keyspace drop sessions");
     app->footer(std::string(kExitCodes) +
@@ -102,39 +103,45 @@ class KeyspaceCommand final : public Command {
 
  private:
   void declare_create() {
-    create_->add_option("--db", database_, "Number by which clients SELECT it, 16 to 65535")
-        ->required();
+    create_->add_option("--db", database_, "Database number for SELECT, 16 to 65535")->required();
     create_
         ->add_option("--partition", partition_,
-                     "slots: 16,384 slots by CRC16 with {tags}, as Redis Cluster counts them; "
-                     "range: in the order of keys (slots)")
+                     "slots: 16,384 CRC16 hash slots with {tags}, as in Redis Cluster; range: "
+                     "ordered key ranges (default: slots)")
         ->check(CLI::IsMember({"slots", "range"}));
-    create_->add_option(
-        "--replicas", replicas_,
-        "Copies of each key: with consensus 1, 3 or 5, else up to 5 (3; primary-backup 2)");
-    create_->add_option("--shards", shards_, "Slots: how many shards at first (two for each node)");
-    create_->add_option("--split-at", split_at_, "Range: keys at which it is cut at first")
+    create_->add_option("--replicas", replicas_,
+                        "Replication factor: 1, 3 or 5 with consensus, otherwise up to 5 (default: "
+                        "3, or 2 with primary-backup)");
+    create_->add_option("--shards", shards_,
+                        "Initial number of shards with --partition slots (default: two per node)");
+    create_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
         ->delimiter(',');
     create_
-        ->add_option("--spread", spread_, "Labels that differ between copies, beside host (zone)")
+        ->add_option(
+            "--spread", spread_,
+            "Labels whose values must differ between replicas, in addition to host (default: zone)")
         ->delimiter(',');
     create_
         ->add_option("--split-bytes", split_bytes_,
-                     "A shard that is larger is cut in two, as 256MB (256MB); 0 = never")
+                     "Split a shard above this size; 0 = never (default: 256MB)")
         ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
-    create_->add_option("--split-ops", split_ops_,
-                        "Or one that gets more reads and writes a second (5000); 0 = never");
-    create_->add_option("--prefer-leader", prefer_leader_, "LABEL=VALUE of nodes that lead");
-    create_->add_option("--reads", reads_, kReadsHelp);
+    create_->add_option(
+        "--split-ops", split_ops_,
+        "Split a shard above this many operations per second; 0 = never (default: 5000)");
+    create_->add_option("--prefer-leader", prefer_leader_,
+                        "Prefer leaders on nodes with this LABEL=VALUE");
+    create_->add_option("--read-policy,--reads", reads_, kReadsHelp);
     declare_history(*create_, history_ms_);
     declare_commit_wait(*create_, commit_wait_ms_);
     declare_pipeline_order(*create_, pipeline_order_);
     replication_.declare(*create_, "Replication");
     create_->footer(
-        "'ostraka keyspace show' says what the choice promises.\nExamples:\n"
+        "'ostraka keyspace show' prints the guarantees of the chosen replication.\n"
+        "Examples:\n"
         "  ostraka keyspace create sessions --db 18\n"
         "  ostraka keyspace create audit --db 21 --replication primary-backup --mode availability\n"
-        "  ostraka keyspace create carts --db 23 --replication leaderless --read 2 --write 2");
+        "  ostraka keyspace create carts --db 23 --replication leaderless \\\n"
+        "    --read-quorum 2 --write-quorum 2");
   }
 
   [[nodiscard]] Json definition() const {
@@ -188,13 +195,13 @@ class KeyspaceCommand final : public Command {
     if (code == kExitOk && endpoint_.json) {
       fmt::print("{}\n", answer.dump());
     } else if (code == kExitOk && cell(answer, "partition") == "ring") {
-      fmt::print("{}: on a ring, copies of a key: {}; clients reach it by SELECT {}\n", name_,
+      fmt::print("{}: hash ring, replicas per key: {}; clients use SELECT {}\n", name_,
                  cell(answer, "replicas"), database_);
     } else if (code == kExitOk) {
       const std::string shards = cell(answer, "shards");
       const std::string copies = cell(answer, "replicas");
-      fmt::print("{}: {} {} with {} {}{}; clients reach it by SELECT {}\n", name_, shards,
-                 shards == "1" ? "shard" : "shards", copies, copies == "1" ? "copy" : "copies",
+      fmt::print("{}: {} {} with {} {}{}; clients use SELECT {}\n", name_, shards,
+                 shards == "1" ? "shard" : "shards", copies, copies == "1" ? "replica" : "replicas",
                  shards == "1" ? "" : " each", database_);
       if (body.contains("history_ms")) {
         print_history(answer);
@@ -206,11 +213,11 @@ class KeyspaceCommand final : public Command {
 
   int drop() {
     if (!sure_) {
-      fmt::print("All data of keyspace '{}' will be deleted. Type its name to go on: ", name_);
+      fmt::print("All data of keyspace '{}' will be deleted. Type its name to continue: ", name_);
       std::fflush(stdout);
       std::string typed;
       if (!std::getline(std::cin, typed) || typed != name_) {
-        complain("nothing was done");
+        complain("nothing was changed");
         return kExitFailed;
       }
     }
@@ -251,20 +258,21 @@ class KeyspaceCommand final : public Command {
 class ShardCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("shard", "Shards of keyspaces");
+    CLI::App* app = root.add_subcommand("shard", "Manage shards");
     app->require_subcommand(1);
-    list_ = app->add_subcommand("list", "Show what each holds, who leads and who copies");
-    list_->add_option("--keyspace", keyspace_, "Of this keyspace only");
-    list_->add_option("--node", node_, "Only those of which this node has a copy");
+    list_ = app->add_subcommand("list", "List shards with their key range, leader and replicas");
+    list_->add_option("--keyspace", keyspace_, "List only the shards of this keyspace");
+    list_->add_option("--node", node_, "List only the shards with a replica on this node");
     list_->footer("Example: ostraka shard list --keyspace sessions");
-    split_ = app->add_subcommand("split", "Cut one in two while it serves");
-    split_->add_option("shard,--shard", shard_, "Its number")->required();
-    split_->add_option("--at", at_,
-                       "Key, or slot, where the new one begins (where its load is halved)");
+    split_ = app->add_subcommand("split", "Split a shard online");
+    split_->add_option("shard,--shard", shard_, "Shard ID")->required();
+    split_->add_option(
+        "--at", at_,
+        "First key or slot of the new shard (default: the point that halves the load)");
     split_->footer("Examples:\n  ostraka shard split 7\n  ostraka shard split 7 --at orders:m");
-    merge_ = app->add_subcommand("merge", "Let one take the keys of the shard behind it");
-    merge_->add_option("shard,--shard", shard_, "Its number")->required();
-    merge_->footer("Example: ostraka shard merge 7; 'ostraka shard list' shows how far it is");
+    merge_ = app->add_subcommand("merge", "Merge a shard with its right neighbour");
+    merge_->add_option("shard,--shard", shard_, "Shard ID")->required();
+    merge_->footer("Example: ostraka shard merge 7; 'ostraka shard list' shows the progress");
     for (CLI::App* each : {list_, split_, merge_}) {
       endpoint_.declare(*each);
     }
@@ -306,7 +314,7 @@ class ShardCommand final : public Command {
         endpoint_, {.method = "POST", .path = "/admin/shard/split", .body = to_body(body)}, answer);
     if (code == kExitOk) {
       fmt::print("{}\n", endpoint_.json ? answer.dump()
-                                        : "being split; the new shard is " + cell(answer, "new"));
+                                        : "splitting; the new shard is " + cell(answer, "new"));
     }
     return code;
   }
@@ -326,8 +334,8 @@ class ShardCommand final : public Command {
         answer);
     if (code == kExitOk) {
       fmt::print("{}\n", endpoint_.json ? answer.dump()
-                                        : "takes the keys of shard " + cell(answer, "merged") +
-                                              " as soon as their copies lie together");
+                                        : "merging with shard " + cell(answer, "merged") +
+                                              " as soon as their replicas are on the same nodes");
     }
     return code;
   }

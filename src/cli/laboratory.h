@@ -15,9 +15,10 @@ struct LaboratoryCommand {
 };
 
 inline constexpr LaboratoryCommand kSim{"sim", "Run whole clusters in the deterministic simulator"};
-inline constexpr LaboratoryCommand kCheck{"check", "Judge a recorded history of client operations"};
-inline constexpr LaboratoryCommand kLab{"lab",
-                                        "Protocols to play with: run, drawn, broken, judged"};
+inline constexpr LaboratoryCommand kCheck{
+    "check", "Check a recorded client history against a consistency level"};
+inline constexpr LaboratoryCommand kLab{
+    "lab", "Run, visualize and check distributed protocols under faults"};
 
 // True for the subcommands above, and for `completion` and `manual`, which print the flags of all.
 [[nodiscard]] bool is_of_laboratory(std::string_view command);

@@ -11,8 +11,8 @@ int main(int argc, char** argv) {
     become_laboratory(argv);
     if (command != "completion" && command != "manual") {
       complain("'" + command +
-               "' is in the program ostraka-lab, which is not there; in a checkout: "
-               "cmake --build --preset release --target ostraka-lab");
+               "' requires the program ostraka-lab, which was not found; in a checkout, build it "
+               "with: cmake --build --preset release --target ostraka-lab");
       return kExitFailed;
     }
   }

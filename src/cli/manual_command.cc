@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cerrno>
 #include <cstdio>
@@ -102,10 +103,10 @@ std::string cell(std::string_view text) {
 }
 
 std::string table_of(const CLI::App& app) {
-  std::string out = "| setting | meaning (default) |\n|---|---|\n";
+  std::string out = "| setting | description |\n|---|---|\n";
   for (const CLI::Option* option : app.get_options()) {
     if (!option->get_positional() && option->get_lnames() != std::vector<std::string>{"help"}) {
-      out += fmt::format("| `{}` | {} |\n", option->get_lnames().front(),
+      out += fmt::format("| `{}` | {} |\n", fmt::join(option->get_lnames(), "`, `"),
                          cell(option->get_description()));
     }
   }
@@ -129,9 +130,9 @@ class ManualCommand final : public Command {
   CLI::App* declare(CLI::App& root) override {
     root_ = &root;
     CLI::App* app = root.add_subcommand("manual", "Print the manual page of a command");
-    app->add_option("command", command_, "Name of the command; none = of the whole program");
-    app->add_flag("--table", table_, "Its settings as a table in Markdown instead");
-    app->add_option("--all", folder_, "Write every page into this folder instead");
+    app->add_option("command", command_, "Command name (default: the page for the whole program)");
+    app->add_flag("--table", table_, "Print the command's settings as a Markdown table instead");
+    app->add_option("--all", folder_, "Write all pages to this directory instead");
     app->footer("Example: ostraka manual server | man -l -");
     return app;
   }

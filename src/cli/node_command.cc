@@ -58,38 +58,40 @@ std::vector<std::string> split_labels(const std::vector<std::string>& words) {
 class NodeCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("node", "Nodes as holders of shards");
+    CLI::App* app = root.add_subcommand("node", "Manage replica placement on nodes");
     app->require_subcommand(1);
-    list_ = app->add_subcommand("list", "Show how many copies and leaderships each has");
-    drain_ = app->add_subcommand("drain", "Move every copy away from a node, while it serves");
-    undrain_ = app->add_subcommand("undrain", "Let a drained node take shards again");
+    list_ = app->add_subcommand("list", "List nodes with their replica and leader counts");
+    drain_ = app->add_subcommand("drain", "Move all replicas off a node online");
+    undrain_ = app->add_subcommand("undrain", "Allow a drained node to hold replicas again");
     remove_ = app->add_subcommand("remove", "Drain a node, then remove it from the cluster");
-    label_ = app->add_subcommand("label", "Say where a node stands, as zone=a host=m7");
+    label_ = app->add_subcommand("label", "Set a node's locality labels, such as zone=a host=m7");
     for (CLI::App* each : {list_, drain_, undrain_, remove_, label_}) {
       endpoint_.declare(*each);
     }
     for (CLI::App* each : {drain_, undrain_, remove_, label_}) {
       each->add_option("name,--name", name_, "Name of the node")->required();
     }
-    list_->add_flag(
-        "--load", shows_load_,
-        "Instead: processor, memory, disk; and what is sent, read and written a second");
+    list_->add_flag("--load", shows_load_,
+                    "Show CPU, memory and disk usage, and bytes sent, reads and writes per second");
     drain_->add_flag("--no-wait", no_wait_,
-                     "Only give the order; 'ostraka node list' shows the rest");
-    remove_->add_flag("--force", force_,
-                      "Also when it does not answer and may hold the only copy of some writes");
-    label_->add_option("labels", labels_, "LABEL=VALUE …; they replace those it had");
+                     "Start draining and return; 'ostraka node list' shows the progress");
+    remove_->add_flag(
+        "--force", force_,
+        "Remove the node even if it is unreachable and may hold the only replica of some writes");
+    label_->add_option("labels", labels_, "LABEL=VALUE …; replaces all existing labels");
     list_->footer("Example: ostraka node list");
-    drain_->footer(
-        "When this command is stopped the copies go on leaving.\nExample: ostraka node drain n2");
+    drain_->footer("Draining continues if you stop this command.\nExample: ostraka node drain n2");
     undrain_->footer("Example: ostraka node undrain n2");
     remove_->footer(
-        "When this command is stopped the node stays a member, and is drained.\nExample: ostraka "
-        "node remove n2");
+        "If you stop this command, draining continues but the node remains a member.\n"
+        "Example: ostraka node remove n2");
     label_->footer("Example: ostraka node label n2 zone=a host=m7");
     app->footer(
-        "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
-        "Examples:\n  ostraka node list\n  ostraka node drain n2\n  ostraka node remove n2\n"
+        "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
+        "Examples:\n"
+        "  ostraka node list\n"
+        "  ostraka node drain n2\n"
+        "  ostraka node remove n2\n"
         "  ostraka node label n2 zone=a host=m7");
     return app;
   }
@@ -118,7 +120,7 @@ class NodeCommand final : public Command {
     if (endpoint_.json) {
       fmt::print("{}\n", answer.dump());
     } else if (remove_->parsed()) {
-      fmt::print("{} is removed\n", name_);
+      fmt::print("{} was removed\n", name_);
     } else {
       print_table(flat(Json::array({answer})), {"name", "draining", "labels"});
     }
@@ -154,10 +156,10 @@ class NodeCommand final : public Command {
   bool accepts_risk(const Json& nodes) {
     const std::string risk = risk_of_removal(nodes, name_);
     if (!risk.empty() && !force_) {
-      complain(fmt::format(
-          "{0}: bring it back, so that it hands them over, or give them up with 'ostraka node "
-          "remove {1} --force'",
-          risk, name_));
+      complain(
+          fmt::format("{0}: restart the node so that it hands off those writes, or discard them "
+                      "with 'ostraka node remove {1} --force'",
+                      risk, name_));
     } else if (!risk.empty() && !std::exchange(has_warned_, true)) {
       complain("warning: " + risk);
     }
@@ -207,13 +209,13 @@ class NodeCommand final : public Command {
       return cell(each, "name") == name_;
     });
     if (node == nodes.end() || node->value("draining", Json()) != true) {
-      complain(name_ + " was removed or taken back meanwhile");
+      complain(name_ + " was removed or undrained in the meantime");
       return kExitFailed;
     }
     const std::string copies = cell(*node, "copies");
-    std::string text = fmt::format("copies left on {}: {}", name_, copies);
+    std::string text = fmt::format("replicas left on {}: {}", name_, copies);
     if (const std::string unled = cell(answer, "without_leader"); unled != "0") {
-      text += fmt::format("; shards that cannot move for want of a leader: {}", unled);
+      text += fmt::format("; shards that cannot move because they have no leader: {}", unled);
     }
     if (!endpoint_.json && std::exchange(shown_, text) != text) {
       fmt::print("{}\n", text);

@@ -45,7 +45,7 @@ std::string explain(const CLI::App& root, const CLI::ParseError& error) {
     const std::size_t flag = std::min(what.find("--"), what.size());
     const std::size_t value = what.find(" = ", flag);
     if (value != std::string::npos) {
-      what = what.substr(flag, value - flag) + " '" + what.substr(value + 3) + "' is no number";
+      what = what.substr(flag, value - flag) + " '" + what.substr(value + 3) + "' is not a number";
     }
   } else if (error.get_name() == "ArgumentMismatch") {
     what = what.substr(0, what.find(':')) + " needs a value";
@@ -64,7 +64,7 @@ int finish(int code, int error = 0) {
   if (std::ferror(stdout) == 0) {
     return code;
   }
-  complain(std::string("standard output cannot be written: ") +
+  complain(std::string("cannot write to standard output: ") +
            std::strerror(error == 0 ? EIO : error));
   return code == kExitOk ? kExitFailed : code;
 }
@@ -86,13 +86,14 @@ int run_program(int argc, char** argv, std::span<const CommandFactory> factories
   // A reader that wants no more ('ostraka lab list | head -1') ends this process as it ends other
   // tools, quietly, whatever was inherited. Sockets are written with MSG_NOSIGNAL.
   std::signal(SIGPIPE, SIG_DFL);
-  CLI::App app{"A distributed key-value database: replicated by Raft, spoken to as Redis."};
+  CLI::App app{
+      "A sharded, replicated, transactional key-value database that uses the Redis protocol."};
   app.name("ostraka");
   app.require_subcommand(1);
   app.set_version_flag("--version", std::string(version()));
   app.footer(
-      "Exit codes: 0 done, 1 failed, 2 wrong flags or input, 3 no server answered,\n"
-      "4 outcome unknown; 'server': 5 the data directory failed, 6 refused by its cluster.\n"
+      "Exit codes: 0 success, 1 failed, 2 invalid flags or input, 3 server unreachable,\n"
+      "4 outcome unknown; 'server': 5 storage failure, 6 rejected by its cluster.\n"
       "Example: ostraka server & ostraka put greeting hello && ostraka get greeting");
   std::vector<std::pair<std::unique_ptr<Command>, CLI::App*>> commands;
   for (const CommandFactory factory : factories) {

@@ -46,8 +46,9 @@ void print_keyspace(const node::KeyspaceSurvey& keyspace, bool contributes) {
   const bool is_leaderless = !model::descriptor_of(keyspace.replication).has_shards;
   const char* parts = is_leaderless ? "partitions" : "shards";
   fmt::print(
-      "keyspace '{}' (database {}, {}): {} of {} {} are here{}\n", keyspace.name, keyspace.database,
-      model::name_of(keyspace.replication.kind), keyspace.parts_here, keyspace.parts, parts,
+      "keyspace '{}' (database {}, {}): {} of {} {} are on this node{}\n", keyspace.name,
+      keyspace.database, model::name_of(keyspace.replication.kind), keyspace.parts_here,
+      keyspace.parts, parts,
       keyspace.written.as_milliseconds() == 0 ? "" : ", newest write " + time_of(keyspace.written));
   if (contributes) {
     return;
@@ -62,17 +63,19 @@ void print_keyspace(const node::KeyspaceSurvey& keyspace, bool contributes) {
   if (const int quorum =
           std::max(keyspace.replication.read_quorum, keyspace.replication.write_quorum);
       is_leaderless && quorum > 1) {
-    fmt::print("  its quorums need {} nodes; until then it serves after OSTRAKA.CONSISTENCY one\n",
-               quorum);
+    fmt::print(
+        "  its quorums require {} nodes; until they have joined, clients must use "
+        "OSTRAKA.CONSISTENCY one\n",
+        quorum);
   }
   if (model::has_mode(keyspace.replication, model::BackupMode::protection)) {
-    fmt::print("  in mode protection it serves again when a node has joined as its backup\n");
+    fmt::print("  in protection mode it becomes available when a node has joined as its backup\n");
   }
 }
 
 void print_contribution(const node::SurvivorReport& report) {
   if (report.contributes) {
-    fmt::print("node '{}': an earlier contribution is completed.\n", report.name);
+    fmt::print("node '{}': completing an earlier contribution.\n", report.name);
     return;
   }
   fmt::print("node '{}' of cluster {:016x}\n", report.name, report.cluster.value());
@@ -80,35 +83,36 @@ void print_contribution(const node::SurvivorReport& report) {
     print_keyspace(keyspace, /*contributes=*/true);
   }
   fmt::print(
-      "'{}' leaves its cluster for good, and its replica of databases 0 to 15 is deleted. Answer "
-      "no unless another member was recovered and is running. When this node joins it, shards "
-      "that the cluster lacks are restored from here and leaderless keys are merged. Replicas of "
-      "shards that the cluster serves already are deleted, even if they are newer.\n",
+      "'{}' leaves its cluster permanently, and its replica of databases 0 to 15 is deleted. "
+      "Answer no unless another member was recovered and is running. When this node joins the "
+      "recovered cluster, missing shards are restored from this node and leaderless keys are "
+      "merged. Replicas of shards that the cluster already serves are deleted, even if they are "
+      "newer.\n",
       report.name);
 }
 
 void print_losses(const node::SurvivorReport& report) {
   const store::SalvageReport& found = report.found;
   if (!found.committed.is_none()) {
-    fmt::print("log entries up to {}: agreed on for certain\n", found.committed.value());
+    fmt::print("log entries up to {}: known to be committed\n", found.committed.value());
   }
   if (found.last > found.committed) {
     fmt::print(
-        "log entries {} to {}: here, perhaps not agreed on; all are kept, so writes that were "
-        "answered with UNKNOWN may be there\n",
+        "log entries {} to {}: possibly uncommitted; all are kept, so writes that returned UNKNOWN "
+        "may take effect\n",
         found.committed.value() + 1, found.last.value());
   }
   if (found.missing > 0) {
-    fmt::print("{} of them never came here and are lost\n", found.missing);
+    fmt::print("{} of them never reached this node and are lost\n", found.missing);
   }
-  fmt::print("newest write here: {}\n",
+  fmt::print("newest write on this node: {}\n",
              found.written.as_milliseconds() == 0 ? "none" : time_of(found.written));
-  fmt::print("What the others acknowledged without this node is lost.\n");
+  fmt::print("Writes that other members acknowledged without this node are lost.\n");
   for (const node::KeyspaceSurvey& keyspace : report.keyspaces) {
     print_keyspace(keyspace, /*contributes=*/false);
   }
   if (!report.keyspaces.empty()) {
-    fmt::print("A transaction over several shards may survive in only some of them.\n");
+    fmt::print("A cross-shard transaction may survive on only some of its shards.\n");
   }
 }
 
@@ -119,21 +123,24 @@ void print_survivor(const node::SurvivorReport& report) {
   fmt::print("node '{}' of cluster {:016x}, replication engine {}\n", report.name,
              report.cluster.value(), report.engine);
   if (report.applied) {
-    fmt::print("An earlier recovery was interrupted behind its last question: it is finished.\n");
+    fmt::print("An earlier recovery was interrupted after it was confirmed: completing it.\n");
     return;
   }
   if (report.begun) {
-    fmt::print("An earlier recovery was interrupted: it is begun again.\n");
+    fmt::print("An earlier recovery was interrupted: restarting it.\n");
   } else if (!report.barred.empty()) {
-    fmt::print("The directory is barred: {}\nWhat it lost stays lost.\n", report.barred);
+    fmt::print(
+        "The data directory is blocked from starting: {}\n"
+        "Recovery does not restore the data that it lost.\n",
+        report.barred);
   }
   print_losses(report);
   fmt::print(
-      "'{}' becomes the only member of a new cluster. Left behind for good: {}. Those that "
-      "still have their data can add the shards that are missing here: run 'ostraka recover "
-      "--contribute' on them. Empty the directories of the rest. All enter with --join. If a "
-      "majority "
-      "of them can still be started, start it instead, and answer no.\n",
+      "'{}' becomes the only member of a new cluster. Permanently removed: {}. Removed members "
+      "that still have their data can add the shards that this node lacks: run 'ostraka recover "
+      "--contribute' on them. Empty the data directories of the others. Then start them all with "
+      "--join. If a majority of the old members can still be started, answer no and start them "
+      "instead.\n",
       report.name, others_of(report));
 }
 
@@ -141,17 +148,17 @@ class RecoverCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand(
-        "recover", "Make a new cluster from one stopped member whose majority is gone for good");
+        "recover", "Create a new cluster from one stopped member after a permanent loss of quorum");
     app->add_option("--data-dir", options_.data_dir, "Data directory of the member")->required();
-    app->add_option(
-        "--engine", options_.engine,
-        "Refuse a directory of another replication engine: " + protocol::engine_names());
+    app->add_option("--engine", options_.engine,
+                    "Reject a data directory that does not use this replication engine: " +
+                        protocol::engine_names());
     app->add_flag("--contribute", options_.contribute,
-                  "Prepare this member to bring its replicas into a cluster that was recovered");
-    app->add_flag("--yes", yes_, "Do not ask");
+                  "Prepare this member to contribute its replicas to a recovered cluster");
+    app->add_flag("--yes", yes_, "Skip the confirmation prompt");
     app->footer(
-        "Says what may be lost and asks before anything is changed. Interrupted, run it again.\n"
-        "Exit codes: 0 done, 1 refused, failed or answered no, 2 wrong flags.\n"
+        "Reports what may be lost and asks for confirmation first. If interrupted, run it again.\n"
+        "Exit codes: 0 success, 1 rejected, failed or cancelled, 2 invalid flags.\n"
         "Example: ostraka recover --data-dir /var/lib/ostraka");
     return app;
   }
@@ -178,7 +185,7 @@ class RecoverCommand final : public Command {
     }
     fmt::print(
         "Done. Start it without --cluster: ostraka server --name {} --data-dir {} …\n"
-        "Then let the other nodes enter with --join.\n",
+        "Then start the other nodes with --join.\n",
         name_, options_.data_dir);
     return kExitOk;
   }
@@ -188,7 +195,7 @@ class RecoverCommand final : public Command {
     if (yes_) {
       return true;
     }
-    fmt::print("Go on? Type yes: ");
+    fmt::print("Type 'yes' to continue: ");
     std::fflush(stdout);
     std::array<char, 8> answer{};
     return std::fgets(answer.data(), answer.size(), stdin) != nullptr &&

@@ -16,11 +16,11 @@ namespace ostraka::cli {
 namespace {
 
 constexpr const char* kServerHelp =
-    "A flag overrides the same key of --config. Stops cleanly on SIGTERM and Ctrl-C; SIGHUP "
-    "reads\n"
-    "the files with secrets, users and certificates again.\n"
-    "Exit codes: 0 stopped, 1 could not start, 2 wrong flags, 5 a write or sync of the data\n"
-    "directory failed, 6 the cluster refuses this data directory.\n"
+    "Flags override the keys of --config. SIGTERM and Ctrl-C stop the node cleanly; SIGHUP "
+    "reloads\n"
+    "the secret, ACL and certificate files.\n"
+    "Exit codes: 0 stopped, 1 could not start, 2 invalid flags, 5 a write or sync of the data\n"
+    "directory failed, 6 the cluster rejected this data directory.\n"
     "Examples:\n"
     "  ostraka server\n"
     "  ostraka server --name n1 --data-dir d1 --redis 127.0.0.1:6401 --http 127.0.0.1:8401 \\\n"
@@ -31,68 +31,61 @@ constexpr const char* kServerHelp =
 class ServerCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("server", "Run one node");
+    CLI::App* app = root.add_subcommand("server", "Run a node");
     app->add_option("--config", config_, "TOML file whose keys are the names of these flags");
-    app->add_option("--name", flags_.name, "Name of this node in its cluster (n1)");
-    app->add_option("--data-dir", flags_.data_dir, "Where the data is (./ostraka.data)");
+    app->add_option("--name", flags_.name, "Name of this node in its cluster (default: n1)");
+    app->add_option("--data-dir", flags_.data_dir, "Data directory (default: ./ostraka.data)");
     app->add_option("--peer", flags_.peer,
-                    "HOST:PORT for the other nodes (as before; of a new node its --cluster entry, "
-                    "or 127.0.0.1:7379)");
+                    "HOST:PORT to listen on for other nodes (default: the previous address; for a "
+                    "new node, its --cluster entry or 127.0.0.1:7379)");
     app->add_option("--advertise", flags_.advertise,
-                    "HOST:PORT where the other nodes reach this one (--peer)");
+                    "HOST:PORT that other nodes use to reach this node (default: --peer)");
     app->add_option("--cluster", flags_.cluster,
-                    "Members n1=HOST:PORT,n2=HOST:PORT,… of a new cluster, or where they are after "
-                    "a move");
+                    "Initial members of a new cluster as n1=HOST:PORT,n2=HOST:PORT,…, or the "
+                    "members' new addresses after a move");
     app->add_option("--engine", flags_.engine,
-                    "Replication engine of a new cluster: " + protocol::engine_names() + " (" +
-                        std::string(protocol::kDefaultEngine) + "); --join takes the cluster's");
+                    "Replication engine of a new cluster: " + protocol::engine_names() +
+                        " (default: " + std::string(protocol::kDefaultEngine) +
+                        "); with --join, the cluster's engine is used");
     app->add_option("--join", flags_.join,
-                    "HOST:PORT of any member: enter its cluster as a learner");
-    app->add_option("--redis", flags_.redis,
-                    "HOST:PORT for Redis clients; off with --redis-tls (127.0.0.1:6379)");
+                    "Join an existing cluster as a learner through the HOST:PORT of any member");
+    app->add_option(
+        "--redis", flags_.redis,
+        "HOST:PORT for Redis clients, or off if --redis-tls is set (default: 127.0.0.1:6379)");
     app->add_option("--http", flags_.http,
-                    "HOST:PORT for health, metrics, status, administration; off with --http-tls "
-                    "(127.0.0.1:8379)");
+                    "HOST:PORT for health checks, metrics, status and the admin API, or off if "
+                    "--http-tls is set (default: 127.0.0.1:8379)");
     declare_tls(*app);
-    app->add_option("--reactors", flags_.reactors, "Event loops; this version runs 1");
+    app->add_option("--reactors", flags_.reactors,
+                    "Number of event loops; this release supports only 1");
     declare_secrets(*app);
-    app->add_option("--log-level", flags_.log_level, "debug, info, warning, error or off (info)");
+    app->add_option("--log-level", flags_.log_level,
+                    "debug, info, warning, error or off (default: info)");
     app->add_option("--log-io", flags_.log_io,
-                    "How batches of the log are written: auto (io_uring where the kernel takes "
-                    "it, for sockets as well) or thread, without io_uring (auto)");
-    app->add_option("--lease", flags_.lease,
-                    "on, or off: reads ask a quorum each time; for machines that may be stopped "
-                    "without their clocks showing it, on all nodes alike (on)");
+                    "I/O method for the write-ahead log: auto (io_uring if the kernel allows it, "
+                    "also for sockets) or thread (no io_uring) (default: auto)");
+    app->add_option(
+        "--lease-reads,--lease", flags_.lease,
+        "Leader lease reads: on or off. With off, every read is confirmed by a quorum; set it on "
+        "all nodes if machines can be suspended without their clocks advancing (default: on)");
     app->add_option("--cache-mb", flags_.cache_mb,
-                    "MiB of memory for records that were read or written lately (320; less below 2 "
-                    "GiB of memory)");
+                    "Record cache size in MiB (default: 320; less on machines with under 2 GiB)");
     app->add_option("--client-memory-mb", flags_.client_memory_mb,
-                    "MiB of memory for requests and replies that clients leave half done (512; "
-                    "less below 2 GiB of memory)");
+                    "Memory limit in MiB for partially received requests and unsent replies "
+                    "(default: 512; less on machines with under 2 GiB)");
     app->add_option("--scrub-mb", flags_.scrub_mb,
-                    "MiB of stored data read in a second to find damage; 0 = none (4)");
-    app->add_option("--verify-hours", flags_.verify_hours,
-                    "Hours between background consistency checks of a shard; 0 = none (24)");
-    app->add_option("--copy-mb", flags_.copy_mb,
-                    "MiB a second read for, and sent to, new copies of shards; 0 = no bound (32)");
+                    "Rate in MiB per second at which stored data is scanned for corruption; 0 = "
+                    "disabled (default: 4)");
+    app->add_option(
+        "--verify-hours", flags_.verify_hours,
+        "Hours between background consistency checks of a shard; 0 = disabled (default: 24)");
+    app->add_option("--snapshot-rate-mb,--copy-mb", flags_.copy_mb,
+                    "Rate limit in MiB per second for snapshots sent to new replicas; 0 = "
+                    "unlimited (default: 32)");
     app->add_option("--raise-version-after", flags_.raise_version_after,
-                    "Minutes from when every node knows a new cluster version until it is in force "
-                    "and the release before cannot come back, or never (60)");
-    app->add_option("--label", flags_.label,
-                    "Where this node stands, as zone=a,host=m7: copies of a shard are kept apart");
-    app->add_option("--redis-cluster", flags_.redis_cluster,
-                    "KEYSPACE=HOST:PORT,…: addresses for clients of Redis Cluster, one for each "
-                    "keyspace cut by slots");
-    app->add_option("--advertise-redis-cluster", flags_.advertise_redis_cluster,
-                    "KEYSPACE=HOST:PORT,…: where those clients reach this node (--redis-cluster)");
-    app->add_option(
-        "--dead-after", flags_.dead_after,
-        "Silence, in seconds or as 30s or 5m, until a node is given up and its copies of "
-        "shards are made good on others (300)");
-    app->add_option(
-        "--clock-offset-ms", flags_.clock_offset_ms,
-        "By how much this node's clock may differ from a majority's before it is fenced "
-        "and their time is used; 0 = no bound (500)");
+                    "Minutes to wait, once every node supports a new cluster version, before "
+                    "activating it, or never. Activation prevents a downgrade (default: 60)");
+    declare_placement(*app);
     app->footer(kServerHelp);
     return app;
   }
@@ -131,37 +124,56 @@ class ServerCommand final : public Command {
   }
 
  private:
+  void declare_placement(CLI::App& app) {
+    app.add_option("--label", flags_.label,
+                   "Locality labels of this node, such as zone=a,host=m7; a shard's replicas are "
+                   "spread across their values");
+    app.add_option("--redis-cluster", flags_.redis_cluster,
+                   "KEYSPACE=HOST:PORT,…: listen addresses for Redis Cluster clients, one per "
+                   "keyspace sharded by slots");
+    app.add_option("--advertise-redis-cluster", flags_.advertise_redis_cluster,
+                   "KEYSPACE=HOST:PORT,…: addresses announced to Redis Cluster clients (default: "
+                   "--redis-cluster)");
+    app.add_option("--dead-after", flags_.dead_after,
+                   "Time until an unreachable node is declared dead and its shards are "
+                   "re-replicated, in seconds or as a duration such as 30s or 5m (default: 300)");
+    app.add_option(
+        "--max-clock-offset-ms,--clock-offset-ms", flags_.clock_offset_ms,
+        "Maximum offset between this node's clock and the majority's; beyond it, the clock is "
+        "fenced and the majority's time is used; 0 = unlimited (default: 500)");
+  }
+
   void declare_secrets(CLI::App& app) {
     app.add_option("--requirepass", flags_.requirepass,
-                   "Password of clients; other users can see it in the list of processes");
-    app.add_option("--requirepass-file", flags_.requirepass_file,
-                   "File whose one line is the password of clients (or OSTRAKA_REQUIREPASS)");
+                   "Client password; visible to other users in the process list");
+    app.add_option(
+        "--requirepass-file", flags_.requirepass_file,
+        "File that contains the client password on a single line (or OSTRAKA_REQUIREPASS)");
     app.add_option("--aclfile", flags_.aclfile,
-                   "File with the users of Redis clients and their rights, as Redis writes it");
+                   "ACL file with users and permissions, in the Redis format");
     app.add_option("--peer-secret", flags_.peer_secret,
-                   "File with the secret that all nodes share (16 characters or more)");
+                   "File with the secret that all nodes share (at least 16 characters)");
     app.add_flag_callback(
         "--insecure", [this] { flags_.insecure = true; },
-        "Listen beyond this machine without password and secret");
+        "Allow listening on non-loopback addresses without a password and a peer secret");
   }
   void declare_tls(CLI::App& app) {
     app.add_option("--redis-tls", flags_.redis_tls, "HOST:PORT for Redis clients with TLS");
     app.add_option("--http-tls", flags_.http_tls, "HOST:PORT for HTTPS");
-    app.add_option(
-        "--tls-cert-file", flags_.tls_cert_file,
-        "File with the certificate of this node, and those between it and its authority");
-    app.add_option("--tls-key-file", flags_.tls_key_file, "File with the key of the certificate");
+    app.add_option("--tls-cert-file", flags_.tls_cert_file,
+                   "Certificate file of this node, including intermediate certificates");
+    app.add_option("--tls-key-file", flags_.tls_key_file, "Private key file of the certificate");
     app.add_option("--tls-ca-cert-file", flags_.tls_ca_cert_file,
-                   "File with the certificates of the authorities that are believed");
+                   "File with the trusted CA certificates");
     app.add_option("--tls-auth-clients", flags_.tls_auth_clients,
-                   "Whether clients show a certificate of those authorities: yes, no or optional "
-                   "(yes with --tls-ca-cert-file)");
+                   "Require client certificates signed by a trusted CA: yes, no or optional "
+                   "(default: yes if --tls-ca-cert-file is set)");
     app.add_option("--peer-tls", flags_.peer_tls,
-                   "TLS between the nodes: on, both (with those that speak it, while a cluster "
-                   "moves) or off (off)");
+                   "TLS between nodes: on, both (TLS and plaintext, for a rolling migration) or "
+                   "off (default: off)");
     app.add_option("--redis-cluster-tls", flags_.redis_cluster_tls,
-                   "TLS on the addresses of --redis-cluster: on, both (TLS and plaintext) or off "
-                   "(what --redis and --redis-tls serve)");
+                   "TLS on the --redis-cluster addresses: on, both (TLS and plaintext) or off "
+                   "(default: follows --redis and --redis-tls)");
   }
 
   std::string config_;

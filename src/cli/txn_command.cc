@@ -27,16 +27,20 @@ const base::Duration kAnswerLimit = base::Duration::seconds(8);
 constexpr codec::RespLimits kLineLimits{.line_bytes_max = 64U << 20};
 
 constexpr const char* kTxnHelp =
-    "Each line is a Redis command, quoted as for redis-cli; its reply is printed at once.\n"
-    "The line `commit` or the end of the input commits; `rollback` or Ctrl-C leaves everything\n"
-    "as it was. Unless the input is a terminal, so does the first error. What was read counts\n"
-    "only when `committed` has been printed; with --snapshot or --at it counts at once.\n"
-    "--at needs `ostraka keyspace alter NAME --history`. A transaction may stay open for 60 s.\n\n"
-    "Exit codes: 0 committed, 1 rolled back or failed, 2 wrong flags or a line that cannot be\n"
-    "read, 3 no server, leader or quorum, 4 unknown outcome, 5 a conflict: try again.\n"
-    "Examples:\n  ostraka txn --db 16\n"
+    "Each line is a Redis command, quoted as for redis-cli; its reply is printed immediately.\n"
+    "The line `commit` or the end of the input commits; `rollback` or Ctrl-C rolls back. If the\n"
+    "input is not a terminal, the first error also rolls back. Reads are valid only once\n"
+    "`committed` is printed; with --snapshot or --at they are valid immediately.\n"
+    "--at requires `ostraka keyspace alter NAME --history`. A transaction may stay open for 60 s.\n"
+    "\n"
+    "Exit codes: 0 committed, 1 rolled back or failed, 2 invalid flags or a malformed\n"
+    "line, 3 no server, leader or quorum, 4 outcome unknown, 5 conflict (retry).\n"
+    "Examples:\n"
+    "  ostraka txn --db 16\n"
     "  echo 'HGETALL cart:7' | ostraka txn --at 2026-03-01T14:30:00Z\n"
-    "  printf 'DECRBY alice 10\\nINCRBY bob 10\\n' | ostraka txn";
+    "  printf 'DECRBY alice 10\\n"
+    "INCRBY bob 10\\n"
+    "' | ostraka txn";
 
 int code_of_error(std::string_view error) {
   if (error.starts_with("TRYAGAIN")) {
@@ -84,23 +88,25 @@ base::Result<std::vector<std::string>> words_of_line(const std::string& line) {
 class TxnCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
-    CLI::App* app = root.add_subcommand("txn", "Run commands from the input as one transaction");
+    CLI::App* app =
+        root.add_subcommand("txn", "Run commands from standard input as one transaction");
     server_.declare(*app);
-    app->add_option("--db", database_, "Database number to begin in (0)");
-    app->add_flag("--readonly", is_read_only_, "Refuse commands that write");
-    app->add_flag("--snapshot", is_snapshot_,
-                  "Read all keys as of the first command; conflict only on keys that are written");
-    app->add_option("--at", at_, "Only read, as of a time: " + std::string(codec::kTimeForms))
+    app->add_option("--db", database_, "Initial database number (default: 0)");
+    app->add_flag("--readonly", is_read_only_, "Reject write commands");
+    app->add_flag(
+        "--snapshot", is_snapshot_,
+        "Use snapshot isolation: read as of the first command and conflict only on written keys");
+    app->add_option("--at", at_, "Run read-only as of this time: " + std::string(codec::kTimeForms))
         ->type_name("TIME")
         ->check([](const std::string& text) {
           const auto far_on = base::WallTime::from_milliseconds(std::int64_t{1} << 42);
           return codec::parse_time(text, far_on).has_value()
                      ? std::string()
-                     : text + " is no time: give " + std::string(codec::kTimeForms);
+                     : text + " is not a valid time: expected " + std::string(codec::kTimeForms);
         });
     app->add_flag("--locking", is_locking_,
-                  "Wait for each key and make its writers wait, instead of failing at the commit; "
-                  "until 3 s pass without a command")
+                  "Use pessimistic locking: wait for each key instead of failing at commit; locks "
+                  "expire after 3 s without a command")
         ->excludes("--snapshot", "--at");
     app->footer(kTxnHelp);
     return app;
@@ -127,7 +133,7 @@ class TxnCommand final : public Command {
       }
     }
     if (std::ferror(stdin) != 0) {
-      complain("the input cannot be read; nothing was done");
+      complain("cannot read the input; nothing was changed");
       return kExitUsage;
     }
     return commit();

@@ -25,21 +25,22 @@ std::string port_mismatch(const std::string& address, const EndpointFlag& flag, 
   }
   if (found == PortProtocol::tls) {
     return fmt::format(
-        "{} is a TLS port: add --tls or write {}://{}, with --cacert for a private "
-        "authority",
-        address, wants_redis ? "rediss" : "https", address);
+        "{} is a TLS port: add --tls or write {}://{}, with --cacert for a private CA", address,
+        wants_redis ? "rediss" : "https", address);
   }
   if (found == (wants_redis ? PortProtocol::redis : PortProtocol::http)) {
-    return flag.uses_tls ? fmt::format(
-                               "{} does not speak TLS: connect without it, or name the "
-                               "node's TLS port",
-                               address)
-                         : std::string();
+    return flag.uses_tls
+               ? fmt::format(
+                     "{} does not speak TLS: connect without TLS, or specify the node's TLS port",
+                     address)
+               : std::string();
   }
-  return fmt::format("{} {}: {} takes the {} address that a node prints when it is ready", address,
-                     found == PortProtocol::redis  ? "is a Redis port"
-                     : found == PortProtocol::http ? "is an HTTP port"
-                                                   : "speaks neither Redis nor HTTP (a peer port?)",
+  return fmt::format("{} {}: {} expects the {} address that a node prints when it is ready",
+                     address,
+                     found == PortProtocol::redis ? "is a Redis port"
+                     : found == PortProtocol::http
+                         ? "is an HTTP port"
+                         : "is neither a Redis port nor an HTTP port (possibly a peer port)",
                      flag.name, flag.kind);
 }
 
@@ -56,8 +57,9 @@ bool is_endpoint(const std::string& address, const EndpointFlag& flag) {
 std::string complaint_about(const std::string& address, const base::Error& error,
                             const EndpointFlag& flag) {
   if (error.code == base::ErrorCode::connection_refused) {
-    return fmt::format("no server answers at {} ({}): start one, or name another with {}", address,
-                       error.context, flag.name);
+    return fmt::format(
+        "no server answers at {} ({}): start a server, or specify another address with {}", address,
+        error.context, flag.name);
   }
   if (error.code == base::ErrorCode::busy) {
     return fmt::format(
@@ -75,14 +77,14 @@ std::string complaint_about(const std::string& address, const base::Error& error
   }
   if (error.code == base::ErrorCode::malformed) {
     return fmt::format(
-        "what answers at {} is no {} server of Ostraka: {} takes the {} "
-        "address that a node prints when it is ready",
+        "{} is not an Ostraka {} port: {} expects the {} address that a node prints when it is "
+        "ready",
         address, flag.kind, flag.name, flag.kind);
   }
   if (error.code == base::ErrorCode::deadline_exceeded) {
     return fmt::format(
-        "{} takes the connection and does not answer: given up; is it the {} "
-        "address of a node, and is the node alive?",
+        "{} accepts the connection but does not answer; check that it is the {} address of a "
+        "running node",
         address, flag.kind);
   }
   return fmt::format("{}: {}", address, error.context.empty() ? error.to_string() : error.context);

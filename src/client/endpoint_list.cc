@@ -64,22 +64,22 @@ base::Result<std::vector<ListedEndpoint>> parse_endpoints(std::string_view list,
     scheme = scheme == std::end(kSchemes) ? nullptr : scheme;
     std::optional<ListedEndpoint> endpoint = parse_endpoint(text, scheme);
     if (!endpoint.has_value()) {
-      return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("{} '{}' is no HOST:PORT, URL without a path, or list of them "
-                                    "(example: {})",
-                                    flag, shown, example));
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format(
+              "{} '{}' is not a HOST:PORT, a URL without a path, or a list of them (example: {})",
+              flag, shown, example));
     }
     if (scheme == nullptr || scheme->kind == kind) {
       endpoints.push_back(*std::move(endpoint));
     }
   }
   if (endpoints.empty()) {
-    return base::fail(
-        base::ErrorCode::invalid_argument,
-        fmt::format("{} '{}' names only {} ports, and this needs the {} address of a node "
-                    "(example: {})",
-                    flag, shown, is_redis ? "HTTP" : "Redis", is_redis ? "Redis" : "HTTP",
-                    example));
+    return base::fail(base::ErrorCode::invalid_argument,
+                      fmt::format("{} '{}' names only {} ports, but this command needs the {} "
+                                  "address of a node (example: {})",
+                                  flag, shown, is_redis ? "HTTP" : "Redis",
+                                  is_redis ? "Redis" : "HTTP", example));
   }
   return endpoints;
 }

@@ -28,7 +28,7 @@ TEST(Endpoints, UrlsOfTheOtherKindAreSkipped) {
 
 TEST(Endpoints, ErrorsNameTheValueButNoPassword) {
   for (const char* const list : {"", "a", "a:1,", "a:x", "ftp://a:1", "http://a:1/status"}) {
-    EXPECT_TRUE(endpoint_error(list).contains("'" + std::string(list) + "' is no HOST:PORT"))
+    EXPECT_TRUE(endpoint_error(list).contains("'" + std::string(list) + "' is not a HOST:PORT"))
         << list;
   }
   EXPECT_TRUE(endpoint_error("redis://a:1").contains("names only Redis ports"));

@@ -42,7 +42,7 @@ base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& 
   while (more.has_value()) {
     more = socket.read_some(answer);
     if (more.has_value() && !answer.starts_with(kHttp.substr(0, answer.size()))) {
-      return base::fail(base::ErrorCode::malformed, "no HTTP");
+      return base::fail(base::ErrorCode::malformed, "not an HTTP response");
     }
   }
   const std::size_t end = answer.find("\r\n\r\n");
@@ -52,7 +52,7 @@ base::Result<HttpAnswer> http_call(const std::string& endpoint, const HttpCall& 
       return std::unexpected(std::move(more).error());
     }
     // A Redis address ends the connection at the first header.
-    return base::fail(base::ErrorCode::malformed, "no HTTP");
+    return base::fail(base::ErrorCode::malformed, "not an HTTP response");
   }
   return HttpAnswer{.status = status, .body = answer.substr(end + 4)};
 }

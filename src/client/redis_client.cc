@@ -11,7 +11,7 @@ namespace {
 constexpr int kDepthMax = 8;
 constexpr std::int64_t kItemsMax = 1 << 20;
 
-base::Error malformed() { return {base::ErrorCode::malformed, "the server's answer"}; }
+base::Error malformed() { return {base::ErrorCode::malformed, "malformed reply from the server"}; }
 
 base::Result<std::int64_t> parse_integer(std::string_view text) {
   std::int64_t value = 0;

@@ -46,7 +46,7 @@ base::Result<RedisServer> parse_redis_url(const std::string& url) {
     return base::fail(base::ErrorCode::invalid_argument, what);
   };
   if (!asks_for_tls(url) && !url.starts_with("redis://")) {
-    return wrong("a source is a file, redis://HOST:PORT or rediss://HOST:PORT");
+    return wrong("the source must be a file, redis://HOST:PORT or rediss://HOST:PORT");
   }
   std::string_view rest = std::string_view(url).substr(url.find("//") + 2);
   RedisServer server;
@@ -54,7 +54,7 @@ base::Result<RedisServer> parse_redis_url(const std::string& url) {
     const std::string_view names = rest.substr(0, at);
     const std::size_t colon = names.find(':');
     if (colon == std::string_view::npos) {
-      return wrong("in front of '@' stands USER:PASSWORD, or :PASSWORD");
+      return wrong("expected USER:PASSWORD or :PASSWORD before '@'");
     }
     server.user = decode_percent(names.substr(0, colon));
     server.password = decode_percent(names.substr(colon + 1));
@@ -62,12 +62,13 @@ base::Result<RedisServer> parse_redis_url(const std::string& url) {
   }
   const std::size_t slash = std::min(rest.find('/'), rest.size());
   if (rest.size() > slash + 1) {
-    return wrong("all databases of a server are copied: leave '" + std::string(rest.substr(slash)) +
-                 "' out");
+    return wrong("all databases of a server are copied: remove '" +
+                 std::string(rest.substr(slash)) + "' from the URL");
   }
   server.address = rest.substr(0, slash);
   if (!cluster::is_valid_address(server.address)) {
-    return wrong("'" + server.address + "' is no HOST:PORT (example: redis://127.0.0.1:6379)");
+    return wrong("'" + server.address +
+                 "' is not a valid HOST:PORT (example: redis://127.0.0.1:6379)");
   }
   return server;
 }

@@ -123,7 +123,7 @@ base::Status Socket::read_some(std::string& out) {
   for (const std::size_t before = out.size(); out.size() == before;) {
     if (session_->has_peer_ended()) {
       errno = ECONNRESET;
-      return std::unexpected(closed("waiting for an answer"));
+      return std::unexpected(closed("waiting for a reply"));
     }
     std::string received;
     OSTRAKA_TRY(receive(received));
@@ -163,10 +163,10 @@ base::Status Socket::receive(std::string& out) const {
       continue;
     }
     if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
-      return base::fail(base::ErrorCode::deadline_exceeded, "waiting for an answer");
+      return base::fail(base::ErrorCode::deadline_exceeded, "waiting for a reply");
     }
     errno = got == 0 ? ECONNRESET : errno;
-    return std::unexpected(closed("waiting for an answer"));
+    return std::unexpected(closed("waiting for a reply"));
   }
 }
 

@@ -43,6 +43,18 @@ class Table {
       return out.has_value();
     });
   }
+  // The key under which the file gives a setting that has two names. Giving both is an error.
+  [[nodiscard]] std::string_view either(std::string_view key, std::string_view alias) {
+    const toml::node* aliased = table_.get(alias);
+    if (aliased == nullptr) {
+      return key;
+    }
+    if (table_.contains(key) && problem_.empty()) {
+      problem_ = fmt::format("{}:{}: '{}' is an alias of '{}'; set only one of them", file_,
+                             aliased->source().begin.line, alias, key);
+    }
+    return alias;
+  }
   // The first key that nothing asked for is an error as well.
   [[nodiscard]] std::string problem() const {
     if (!problem_.empty()) {
@@ -106,15 +118,15 @@ base::Result<Flags> flags_of(const toml::table& parsed, const std::string& file_
   table.flag("insecure", out.insecure);
   table.text("log-level", out.log_level);
   table.text("log-io", out.log_io);
-  table.text("lease", out.lease);
+  table.text(table.either("lease-reads", "lease"), out.lease);
   table.number("cache-mb", out.cache_mb);
   table.number("client-memory-mb", out.client_memory_mb);
   table.number("scrub-mb", out.scrub_mb);
   table.number("verify-hours", out.verify_hours);
-  table.number("copy-mb", out.copy_mb);
+  table.number(table.either("snapshot-rate-mb", "copy-mb"), out.copy_mb);
   table.text_or_number("raise-version-after", out.raise_version_after);
   table.text("label", out.label);
-  table.number("clock-offset-ms", out.clock_offset_ms);
+  table.number(table.either("max-clock-offset-ms", "clock-offset-ms"), out.clock_offset_ms);
   table.text_or_number("dead-after", out.dead_after);
   table.text("redis-cluster", out.redis_cluster);
   table.text("advertise-redis-cluster", out.advertise_redis_cluster);

@@ -20,8 +20,8 @@ base::Error bad(std::string context) {
 
 base::Status check_address(const char* flag, const std::string& address) {
   if (!cluster::is_valid_address(address)) {
-    return std::unexpected(
-        bad(fmt::format("--{} '{}' is no HOST:PORT (example: 127.0.0.1:6379)", flag, address)));
+    return std::unexpected(bad(fmt::format(
+        "--{} '{}' is not a valid HOST:PORT (example: 127.0.0.1:6379)", flag, address)));
   }
   return {};
 }
@@ -54,7 +54,7 @@ base::Status check_distinct(const Settings& settings) {
     for (std::size_t j = i + 1; j < all.size(); ++j) {
       if (*all[i].address == *all[j].address && !all[i].address->ends_with(":0")) {
         return std::unexpected(
-            bad(fmt::format("--{} and --{} are both {}: each needs a port of its own", all[i].flag,
+            bad(fmt::format("--{} and --{} are both {}: each needs a separate port", all[i].flag,
                             all[j].flag, *all[i].address)));
       }
     }
@@ -69,7 +69,8 @@ base::Result<std::optional<std::size_t>> mebibytes(const char* flag,
     return std::nullopt;
   }
   if (*given < min || *given > max) {
-    return std::unexpected(bad(fmt::format("--{} {}: from {} to {}", flag, *given, min, max)));
+    return std::unexpected(
+        bad(fmt::format("--{} {}: must be from {} to {}", flag, *given, min, max)));
   }
   return static_cast<std::size_t>(*given) << 20U;
 }
@@ -77,17 +78,18 @@ base::Result<std::optional<std::size_t>> mebibytes(const char* flag,
 base::Status settle_membership(const Flags& flags, Settings& out) {
   if (flags.cluster.has_value() && flags.join.has_value()) {
     return std::unexpected(
-        bad("--cluster and --join exclude each other: --cluster names the "
-            "initial members, --join enters a running cluster"));
+        bad("--cluster and --join are mutually exclusive: --cluster lists the initial members, "
+            "--join joins a running cluster"));
   }
   if (!cluster::is_valid_name(out.name)) {
-    return std::unexpected(bad(fmt::format(
-        "--name '{}': letters, digits, '.', '_' and '-', at most 64 of them", out.name)));
+    return std::unexpected(bad(
+        fmt::format("--name '{}': must be at most 64 letters, digits, '.', '_' or '-'", out.name)));
   }
   if (flags.cluster.has_value()) {
     OSTRAKA_ASSIGN(out.cluster, cluster::parse_cluster(*flags.cluster));
     if (!flags.name.has_value() && out.cluster.size() > 1) {
-      return std::unexpected(bad("--cluster needs --name: which of the members is this one?"));
+      return std::unexpected(
+          bad("--cluster requires --name to identify this node among the members"));
     }
     if (!flags.name.has_value()) {
       out.name = out.cluster.front().name;
@@ -110,7 +112,7 @@ base::Status settle_membership(const Flags& flags, Settings& out) {
     out.join = *flags.join;
     OSTRAKA_TRY(check_address("join", out.join));
     if (!flags.name.has_value()) {
-      return std::unexpected(bad("--join needs --name: a name that no member has"));
+      return std::unexpected(bad("--join requires --name, with a name that no member uses"));
     }
   }
   return {};
@@ -126,7 +128,7 @@ base::Result<std::optional<base::Duration>> parse_patience(std::string_view text
   const auto [end, error] = std::from_chars(text.begin(), text.end(), minutes);
   if (error != std::errc() || end != text.end() || minutes < 0 || minutes > kMinutesMax) {
     return std::unexpected(bad(fmt::format(
-        "--raise-version-after '{}': minutes from 0 to {}, or never", text, kMinutesMax)));
+        "--raise-version-after '{}': expected minutes from 0 to {}, or never", text, kMinutesMax)));
   }
   return std::optional(base::Duration::seconds(minutes * 60));
 }
@@ -142,7 +144,7 @@ base::Result<std::map<std::string, std::string>> parse_pairs(const char* flag,
     rest.remove_prefix(std::min(rest.size(), pair.size() + 1));
     const std::size_t equals = pair.find('=');
     if (equals == 0 || equals == std::string_view::npos || equals + 1 == pair.size()) {
-      return std::unexpected(bad(fmt::format("--{} '{}' is no {}", flag, pair, example)));
+      return std::unexpected(bad(fmt::format("--{} '{}' is not {}", flag, pair, example)));
     }
     pairs[std::string(pair.substr(0, equals))] = pair.substr(equals + 1);
   }
@@ -170,9 +172,9 @@ base::Result<base::Duration> parse_silence(std::string_view text) {
   const auto [end, error] = std::from_chars(digits.begin(), digits.end(), number);
   if (error != std::errc() || end != digits.end() || number > kSecondsMax / unit ||
       number * unit < kSecondsMin) {
-    return std::unexpected(
-        bad(fmt::format("--dead-after '{}': seconds from {} to {}, or a time as 30s, 5m or 2h",
-                        text, kSecondsMin, kSecondsMax)));
+    return std::unexpected(bad(fmt::format(
+        "--dead-after '{}': expected seconds from {} to {}, or a duration such as 30s, 5m or 2h",
+        text, kSecondsMin, kSecondsMax)));
   }
   return base::Duration::seconds(number * unit);
 }
@@ -183,8 +185,9 @@ base::Result<base::Duration> check_clock_offset(std::int64_t ms) {
   constexpr std::int64_t kOffsetMsMin = 10;
   constexpr std::int64_t kOffsetMsMax = 5000;
   if (ms != 0 && (ms < kOffsetMsMin || ms > kOffsetMsMax)) {
-    return std::unexpected(bad(fmt::format("--clock-offset-ms {}: from {} to {}, or 0 for no bound",
-                                           ms, kOffsetMsMin, kOffsetMsMax)));
+    return std::unexpected(
+        bad(fmt::format("--max-clock-offset-ms {}: must be from {} to {}, or 0 for no limit", ms,
+                        kOffsetMsMin, kOffsetMsMax)));
   }
   return base::Duration::milliseconds(ms);
 }
@@ -198,7 +201,7 @@ base::Status settle_advertised_clients(const Flags& flags, Settings& out) {
     OSTRAKA_TRY(check_address(kFlag, address));
     if (is_any(address) || address.ends_with(":0")) {
       return std::unexpected(bad(fmt::format(
-          "--{} {}: give a host and a port that clients can connect to", kFlag, address)));
+          "--{} {}: specify a host and a port that clients can connect to", kFlag, address)));
     }
     if (!out.redis_cluster.contains(keyspace)) {
       return std::unexpected(bad(fmt::format(
@@ -235,12 +238,13 @@ base::Status settle_amounts(const Flags& flags, Settings& out) {
   if (flags.verify_hours.has_value()) {
     constexpr std::int64_t kHoursMax = 8760;
     if (*flags.verify_hours < 0 || *flags.verify_hours > kHoursMax) {
-      return std::unexpected(
-          bad(fmt::format("--verify-hours {}: from 0 to {}", *flags.verify_hours, kHoursMax)));
+      return std::unexpected(bad(
+          fmt::format("--verify-hours {}: must be from 0 to {}", *flags.verify_hours, kHoursMax)));
     }
     out.verify_interval = base::Duration::seconds(*flags.verify_hours * 3600);
   }
-  OSTRAKA_ASSIGN(out.copy_bytes, mebibytes("copy-mb", flags.copy_mb, 0, 1 << 14));
+  OSTRAKA_ASSIGN(out.copy_bytes,
+                 mebibytes("snapshot-rate-mb (--copy-mb)", flags.copy_mb, 0, 1 << 14));
   OSTRAKA_ASSIGN(out.raise_version_after, parse_patience(flags.raise_version_after.value_or("60")));
   if (flags.clock_offset_ms.has_value()) {
     OSTRAKA_ASSIGN(out.clock_offset_max, check_clock_offset(*flags.clock_offset_ms));
@@ -252,10 +256,11 @@ base::Status check_log(const Settings& settings) {
   constexpr std::array<std::string_view, 5> kLevels{"debug", "info", "warning", "error", "off"};
   if (std::ranges::find(kLevels, settings.log_level) == kLevels.end()) {
     return std::unexpected(bad(fmt::format(
-        "--log-level '{}': one of debug, info, warning, error, off", settings.log_level)));
+        "--log-level '{}': expected one of debug, info, warning, error, off", settings.log_level)));
   }
   if (settings.log_io != "auto" && settings.log_io != "thread") {
-    return std::unexpected(bad(fmt::format("--log-io '{}': one of auto, thread", settings.log_io)));
+    return std::unexpected(
+        bad(fmt::format("--log-io '{}': expected one of auto, thread", settings.log_io)));
   }
   return {};
 }
@@ -361,29 +366,30 @@ base::Result<Settings> settle(const Flags& flags) {
   if (!out.advertise.empty()) {
     OSTRAKA_TRY(check_address("advertise", out.advertise));
   } else if (is_any(out.peer) && (!out.cluster.empty() || !out.join.empty())) {
-    return std::unexpected(bad(fmt::format(
-        "--peer {} listens everywhere: say with --advertise where the peers reach this node",
-        out.peer)));
+    return std::unexpected(
+        bad(fmt::format("--peer {} listens on all interfaces: set --advertise to the address that "
+                        "other nodes use to reach this node",
+                        out.peer)));
   }
   if (flags.engine.has_value() && protocol::find_engine(out.engine) == nullptr) {
-    return std::unexpected(
-        bad(fmt::format("--engine '{}': one of {}", out.engine, protocol::engine_names())));
+    return std::unexpected(bad(
+        fmt::format("--engine '{}': expected one of {}", out.engine, protocol::engine_names())));
   }
   if (flags.requirepass.has_value() && flags.requirepass_file.has_value()) {
-    return std::unexpected(bad("--requirepass and --requirepass-file exclude each other"));
+    return std::unexpected(bad("--requirepass and --requirepass-file are mutually exclusive"));
   }
   if (out.data_dir.empty()) {
     return std::unexpected(bad("--data-dir is empty"));
   }
   if (flags.reactors.has_value() && *flags.reactors != 1) {
     return std::unexpected(bad(fmt::format(
-        "--reactors {}: this version runs one reactor; say --reactors 1 or leave it out",
+        "--reactors {}: this release supports only one reactor; use --reactors 1 or omit the flag",
         *flags.reactors)));
   }
   OSTRAKA_TRY(check_log(out));
   if (const std::string lease = lower(flags.lease.value_or("on"));
       lease != "on" && lease != "off") {
-    return std::unexpected(bad(fmt::format("--lease '{}': on or off", lease)));
+    return std::unexpected(bad(fmt::format("--lease-reads '{}': expected on or off", lease)));
   }
   OSTRAKA_TRY(settle_amounts(flags, out));
   OSTRAKA_TRY(check_distinct(out));

@@ -45,15 +45,18 @@ TEST(Flags, ContradictionsAreRefusedByName) {
   EXPECT_NE(refusal({.redis = "6379"}).find("--redis"), std::string::npos);
   EXPECT_NE(refusal({.http = "host:99999"}).find("--http"), std::string::npos);
   EXPECT_NE(refusal({.log_level = "loud"}).find("--log-level"), std::string::npos);
-  EXPECT_NE(refusal({.log_io = "aio"}).find("--log-io 'aio': one of auto, thread"),
+  EXPECT_NE(refusal({.log_io = "aio"}).find("--log-io 'aio': expected one of auto, thread"),
             std::string::npos);
   EXPECT_EQ(refusal({.log_io = "thread"}), "accepted");
-  EXPECT_NE(refusal({.lease = "no"}).find("--lease 'no': on or off"), std::string::npos);
-  EXPECT_NE(refusal({.cache_mb = -1}).find("--cache-mb -1: from 0 to 32768"), std::string::npos);
+  EXPECT_NE(refusal({.lease = "no"}).find("--lease-reads 'no': expected on or off"),
+            std::string::npos);
+  EXPECT_NE(refusal({.cache_mb = -1}).find("--cache-mb -1: must be from 0 to 32768"),
+            std::string::npos);
   EXPECT_NE(refusal({.cache_mb = 32769}).find("--cache-mb"), std::string::npos);
   EXPECT_EQ(refusal({.engine = "multi-paxos"}), "accepted");
-  EXPECT_NE(refusal({.engine = "paxos"}).find("--engine 'paxos': one of raft, multi-paxos, zab"),
-            std::string::npos);
+  EXPECT_NE(
+      refusal({.engine = "paxos"}).find("--engine 'paxos': expected one of raft, multi-paxos, zab"),
+      std::string::npos);
   EXPECT_NE(refusal({.engine = ""}).find("--engine"), std::string::npos);
   EXPECT_NE(refusal({.reactors = 2}).find("--reactors"), std::string::npos);
   EXPECT_NE(refusal({.name = "n1", .cluster = "n1=h:1,n1=h:2"}).find("twice"), std::string::npos);
@@ -63,18 +66,21 @@ TEST(Flags, TheCacheIsGivenInMebibytesAndHasADefault) {
   EXPECT_EQ(settle({.cache_mb = 2})->cache_bytes, 2U << 20U);
   EXPECT_EQ(settle({.cache_mb = 0})->cache_bytes, 0U);
   EXPECT_EQ(settle({})->cache_bytes, std::nullopt);
-  EXPECT_NE(refusal({.scrub_mb = 1025}).find("--scrub-mb 1025: from 0 to 1024"), std::string::npos);
-  EXPECT_NE(refusal({.copy_mb = -1}).find("--copy-mb -1: from 0 to 16384"), std::string::npos);
+  EXPECT_NE(refusal({.scrub_mb = 1025}).find("--scrub-mb 1025: must be from 0 to 1024"),
+            std::string::npos);
+  EXPECT_NE(refusal({.copy_mb = -1}).find("(--copy-mb) -1: must be from 0 to 16384"),
+            std::string::npos);
   EXPECT_NE(refusal({.label = "capacity=big"}).find("must be a number"), std::string::npos);
   EXPECT_EQ(settle({.copy_mb = 3})->copy_bytes, 3U << 20U);
   EXPECT_EQ(settle({.scrub_mb = 0})->scrub_bytes, 0U);
   EXPECT_EQ(settle({.verify_hours = 2})->verify_interval, base::Duration::seconds(7200));
-  EXPECT_NE(refusal({.verify_hours = -1}).find("--verify-hours -1: from 0"), std::string::npos);
+  EXPECT_NE(refusal({.verify_hours = -1}).find("--verify-hours -1: must be from 0"),
+            std::string::npos);
 }
 
 TEST(Flags, TheMemoryOfClientsHoldsAtLeastOneOfThem) {
   EXPECT_EQ(settle({.client_memory_mb = 1024})->client_memory_bytes, std::size_t{1} << 30U);
-  EXPECT_NE(refusal({.client_memory_mb = 255}).find("--client-memory-mb 255: from 256"),
+  EXPECT_NE(refusal({.client_memory_mb = 255}).find("--client-memory-mb 255: must be from 256"),
             std::string::npos);
 }
 
@@ -82,11 +88,12 @@ TEST(Flags, TlsIsAskedForByItsAddressesAndNeedsFiles) {
   const Flags files{.tls_cert_file = "c", .tls_key_file = "k"};
   const auto with = [&files](const Flags& flags) { return merge(flags, files); };
   EXPECT_EQ(refusal({.redis_tls = "127.0.0.1:6380"}),
-            "TLS needs --tls-cert-file and --tls-key-file");
-  EXPECT_NE(refusal(files).find("who speaks TLS"), std::string::npos);
+            "TLS requires --tls-cert-file and --tls-key-file");
+  EXPECT_NE(refusal(files).find("has no effect without"), std::string::npos);
   EXPECT_EQ(refusal(with({.redis_tls = "127.0.0.1:6380"})), "accepted");
-  EXPECT_NE(refusal(with({.redis_tls = "6380"})).find("--redis-tls '6380' is no HOST:PORT"),
-            std::string::npos);
+  EXPECT_NE(
+      refusal(with({.redis_tls = "6380"})).find("--redis-tls '6380' is not a valid HOST:PORT"),
+      std::string::npos);
   EXPECT_NE(refusal(with({.http_tls = "127.0.0.1:6379"})).find("--redis and --http-tls are both"),
             std::string::npos);
   const base::Result<Settings> settled =
@@ -144,7 +151,7 @@ TEST(Flags, APasswordHidesOneInAnotherForm) {
   EXPECT_EQ(merged.requirepass, std::nullopt);
   EXPECT_EQ(settle(merged)->requirepass_file, "f");
   EXPECT_EQ(merge({}, {.requirepass = "p"}).requirepass, "p");
-  EXPECT_NE(refusal({.requirepass = "p", .requirepass_file = "f"}).find("exclude each other"),
+  EXPECT_NE(refusal({.requirepass = "p", .requirepass_file = "f"}).find("mutually exclusive"),
             std::string::npos);
   EXPECT_EQ(refusal({.redis = "0.0.0.0:6379", .requirepass_file = "p", .peer_secret = "f"}),
             "accepted");
@@ -220,6 +227,21 @@ TEST(ConfigFile, HasTheNamesOfTheFlags) {
   EXPECT_EQ(flags->cache_mb, 2048);
   EXPECT_EQ(flags->scrub_mb, 8);
   EXPECT_EQ(flags->raise_version_after, "15");
+}
+
+TEST(ConfigFile, AcceptsStandardAndReleasedNames) {
+  for (const char* const text :
+       {"snapshot-rate-mb = 7\nmax-clock-offset-ms = 900\nlease-reads = \"off\"\n",
+        "copy-mb = 7\nclock-offset-ms = 900\nlease = \"off\"\n"}) {
+    const base::Result<Flags> flags = parse_config(text, "c.toml");
+    ASSERT_TRUE(flags.has_value()) << flags.error().to_string();
+    EXPECT_EQ(flags->copy_mb, 7);
+    EXPECT_EQ(flags->clock_offset_ms, 900);
+    EXPECT_EQ(flags->lease, "off");
+  }
+  const base::Result<Flags> both = parse_config("snapshot-rate-mb = 1\ncopy-mb = 2\n", "c.toml");
+  ASSERT_FALSE(both.has_value());
+  EXPECT_TRUE(both.error().context.contains("c.toml:2: 'copy-mb' is an alias of"));
 }
 
 TEST(ConfigFile, UnknownAndMistypedKeysAreNamedWithTheirLine) {

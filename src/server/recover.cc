@@ -24,14 +24,14 @@ bool is_folder(const std::string& path) {
 base::Error explained(const std::string& data_dir, base::Error error) {
   const char* advice = "";
   if (error.code == base::ErrorCode::busy) {
-    error.context = "a process uses the directory";
-    advice = ": stop it first; a member that runs needs no recovery while its majority can return";
+    error.context = "another process is using the directory";
+    advice = ": stop it first; a running member needs no recovery while its majority can return";
   } else if (error.code == base::ErrorCode::corruption) {
     advice = ": restore the directory, or recover another member";
   } else if (error.code == base::ErrorCode::not_found) {
-    advice = ": name the --data-dir of a member that was stopped";
+    advice = ": specify the --data-dir of a stopped member";
   } else if (error.code == base::ErrorCode::disk_full) {
-    advice = ": make space on the file system, and run this again";
+    advice = ": free space on the file system and run this command again";
   }
   error.context = fmt::format("--data-dir {}: {}{}", data_dir,
                               error.context.empty() ? error.to_string() : error.context, advice);
@@ -44,7 +44,7 @@ base::Result<bool> recover(const RecoverOptions& options,
                            const std::function<bool(const node::SurvivorReport&)>& agrees) {
   if (!is_folder(options.data_dir)) {  // opening would make it
     return std::unexpected(
-        explained(options.data_dir, {base::ErrorCode::not_found, "there is no such folder"}));
+        explained(options.data_dir, {base::ErrorCode::not_found, "no such directory"}));
   }
   net::Reactor reactor;
   auto files = file::open_file_system(options.data_dir);

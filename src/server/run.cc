@@ -59,14 +59,14 @@ constexpr std::array kAdvice{
     Advice{base::ErrorCode::address_in_use, "; stop the other process or choose another port"},
     Advice{base::ErrorCode::busy, "; stop the other process or choose another --data-dir"},
     Advice{base::ErrorCode::identity_mismatch,
-           "; is it the right --data-dir? A new node takes a folder of its own"},
+           "; check --data-dir: a new node needs its own directory"},
     Advice{base::ErrorCode::permission_denied,
-           "; check the owner and the rights, or choose another --data-dir or port"},
+           "; check the owner and the permissions, or choose another --data-dir or port"},
     Advice{base::ErrorCode::corruption,
-           "; the directory is left as it is: restore it, or remove this member and add it as a "
-           "new one with another --data-dir"},
-    Advice{base::ErrorCode::format_unknown, "; written by a later version: use that version"},
-    Advice{base::ErrorCode::disk_full, "; make space on the file system"},
+           "; the directory was not modified: restore it, or remove this member and add it again "
+           "with another --data-dir"},
+    Advice{base::ErrorCode::format_unknown, "; written by a newer release: use that release"},
+    Advice{base::ErrorCode::disk_full, "; free space on the file system"},
 };
 
 const char* advice_for(base::ErrorCode code) {
@@ -114,11 +114,10 @@ void warn_of_few_files(std::uint64_t limit, node::Log& log) {
   constexpr std::uint64_t kOwnFiles = 512;
   const std::uint64_t wanted = node::Options{}.redis.clients_max + kOwnFiles;
   if (limit < wanted) {
-    log.write(
-        node::LogLevel::warning,
-        fmt::format("at most {} open files: fewer than the {} that {} clients need; raise the "
-                    "limit (ulimit -Hn, or LimitNOFILE of systemd)",
-                    limit, wanted, node::Options{}.redis.clients_max));
+    log.write(node::LogLevel::warning,
+              fmt::format("the open file limit is {}, below the {} that {} clients need; raise the "
+                          "limit (ulimit -Hn, or LimitNOFILE in systemd)",
+                          limit, wanted, node::Options{}.redis.clients_max));
   }
 }
 
@@ -149,21 +148,21 @@ void report_memory(const Settings& settings, const MemoryLimit& memory, node::Lo
 // A server that may not use io_uring serves as well, with a thread for the log.
 void choose_log_io(const std::string& log_io, net::Reactor& reactor, node::Log& log) {
   if (log_io == "thread") {
-    log.write(node::LogLevel::info, "batches of the log are written by a thread (--log-io thread)");
+    log.write(node::LogLevel::info, "the write-ahead log uses a writer thread (--log-io thread)");
     return;
   }
   const base::Status opened = reactor.open_ring();
-  log.write(node::LogLevel::info,
-            opened.has_value()
-                ? "batches of the log are written by io_uring"
-                : fmt::format("batches of the log are written by a thread: the system refuses "
-                              "io_uring ({})",
-                              opened.error().context));
+  log.write(
+      node::LogLevel::info,
+      opened.has_value()
+          ? "the write-ahead log uses io_uring"
+          : fmt::format("the write-ahead log uses a writer thread: io_uring is unavailable ({})",
+                        opened.error().context));
 }
 
 const char* directory_advice(const base::Error& error) {
   if (error.code == base::ErrorCode::not_found) {
-    return "; make its parent folder first, or choose another --data-dir";
+    return "; create its parent directory first, or choose another --data-dir";
   }
   return error.code == base::ErrorCode::permission_denied ? advice_for(error.code)
                                                           : "; choose another --data-dir";
@@ -348,12 +347,12 @@ void read_files_again(const Settings& settings, Encryption& encryption, node::No
                       node::Log& log) {
   if (const base::Status read = encryption.read_files(); !read.has_value()) {
     log.write(node::LogLevel::error,
-              fmt::format("SIGHUP: {}; the certificate stays as it was", read.error().context));
+              fmt::format("SIGHUP: {}; the certificate is unchanged", read.error().context));
   }
   base::Result<Secrets> secrets = read_secrets(settings);
   if (!secrets.has_value()) {
     log.write(node::LogLevel::error,
-              fmt::format("SIGHUP: {}; the secrets stay as they were", secrets.error().context));
+              fmt::format("SIGHUP: {}; the secrets are unchanged", secrets.error().context));
     return;
   }
   log_warnings(secrets->warnings, log);
@@ -363,10 +362,10 @@ void read_files_again(const Settings& settings, Encryption& encryption, node::No
     OSTRAKA_ASSERT(loaded.has_value(), "check_users() has parsed the same text");
   } else {
     log.write(node::LogLevel::error,
-              fmt::format("SIGHUP: {}; the users stay as they were", warnings.error().context));
+              fmt::format("SIGHUP: {}; the users are unchanged", warnings.error().context));
   }
   node.change_secrets(std::move(secrets->password), std::move(secrets->peer));
-  log.write(node::LogLevel::info, "SIGHUP: the files with secrets were read again");
+  log.write(node::LogLevel::info, "SIGHUP: the secret files were reloaded");
 }
 
 // Signals that a tool or a closed terminal may send, and that must not end a server, not even while

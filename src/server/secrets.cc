@@ -68,10 +68,10 @@ base::Result<std::string> read_password(const char* flag, const std::string& pat
   }
   std::string password = line_of(std::move(*text));
   if (password.empty()) {
-    return bad(flag, path, "is empty; its one line is the password");
+    return bad(flag, path, "is empty; it must contain the password on a single line");
   }
   if (password.find('\n') != std::string::npos) {
-    return bad(flag, path, "has several lines; its one line is the password");
+    return bad(flag, path, "has several lines; it must contain the password on a single line");
   }
   return password;
 }
@@ -87,7 +87,8 @@ base::Result<Secrets> read_secrets(const Settings& settings) {
     OSTRAKA_ASSIGN(std::string text, read_file("peer-secret", settings.peer_secret_file));
     out.peer = line_of(std::move(text));  // as it is: every node must read the same
     if (out.peer.size() < kPeerSecretMin) {
-      return bad("peer-secret", settings.peer_secret_file, "fewer than 16 characters");
+      return bad("peer-secret", settings.peer_secret_file,
+                 "the secret has fewer than 16 characters");
     }
     out.warnings.push_back(white_space_warning("peer-secret", settings.peer_secret_file, out.peer));
   }

@@ -19,13 +19,13 @@ std::unexpected<base::Error> bad(std::string context) {
 // "off" leaves nothing but the address with TLS.
 base::Status settle_plain(const char* flag, std::string& plain, const std::string& secure) {
   if (plain.empty()) {
-    return bad(fmt::format("--{} is empty: HOST:PORT, or off", flag));
+    return bad(fmt::format("--{} is empty: expected HOST:PORT or off", flag));
   }
   if (plain != kOff) {
     return {};
   }
   if (secure.empty()) {
-    return bad(fmt::format("--{} off: say with --{}-tls where it is served instead", flag, flag));
+    return bad(fmt::format("--{} off requires --{}-tls", flag, flag));
   }
   plain.clear();
   return {};
@@ -35,12 +35,12 @@ base::Status settle_proof(const Flags& flags, TlsSettings& out) {
   const std::string asked =
       flags.tls_auth_clients.value_or(out.ca_cert_file.empty() ? "no" : "yes");
   if (asked != "yes" && asked != "no" && asked != "optional") {
-    return bad(fmt::format("--tls-auth-clients '{}': yes, no or optional", asked));
+    return bad(fmt::format("--tls-auth-clients '{}': expected yes, no or optional", asked));
   }
   if (asked != "no" && out.ca_cert_file.empty()) {
     return bad(
-        fmt::format("--tls-auth-clients {}: say with --tls-ca-cert-file which authority "
-                    "signs the certificates of clients",
+        fmt::format("--tls-auth-clients {} requires --tls-ca-cert-file with the CA that signs "
+                    "client certificates",
                     asked));
   }
   out.of_clients = asked == "no"    ? tls::Proof::none
@@ -51,7 +51,7 @@ base::Status settle_proof(const Flags& flags, TlsSettings& out) {
 
 base::Result<TlsMode> parse_tls_mode(const char* flag, const std::string& asked) {
   if (asked != "off" && asked != "both" && asked != "on") {
-    return bad(fmt::format("--{} '{}': on, both or off", flag, asked));
+    return bad(fmt::format("--{} '{}': expected on, both or off", flag, asked));
   }
   return asked == "on" ? TlsMode::on : asked == "both" ? TlsMode::both : TlsMode::off;
 }
@@ -61,10 +61,9 @@ base::Status settle_peers(const Flags& flags, TlsSettings& out) {
   const std::string asked = flags.peer_tls.value_or("off");
   OSTRAKA_ASSIGN(out.peers, parse_tls_mode("peer-tls", asked));
   if (out.peers != TlsMode::off && out.ca_cert_file.empty()) {
-    return bad(
-        fmt::format("--peer-tls {}: say with --tls-ca-cert-file which authority signs the "
-                    "certificates of the nodes",
-                    asked));
+    return bad(fmt::format(
+        "--peer-tls {} requires --tls-ca-cert-file with the CA that signs node certificates",
+        asked));
   }
   return {};
 }
@@ -93,12 +92,10 @@ base::Status settle_tls(const Flags& flags, Settings& out) {
   OSTRAKA_TRY(settle_redis_cluster(flags, out));
   const bool has_files = !tls.cert_file.empty() && !tls.key_file.empty();
   if (tls.is_spoken() && !has_files) {
-    return bad("TLS needs --tls-cert-file and --tls-key-file");
+    return bad("TLS requires --tls-cert-file and --tls-key-file");
   }
   if (!tls.is_spoken() && (!tls.cert_file.empty() || !tls.key_file.empty())) {
-    return bad(
-        "--tls-cert-file is of no use alone: say with --redis-tls, --http-tls or --peer-tls who "
-        "speaks TLS");
+    return bad("--tls-cert-file has no effect without --redis-tls, --http-tls or --peer-tls");
   }
   return settle_proof(flags, tls);
 }

@@ -55,7 +55,7 @@ def kill_while_writing(cluster, keyspace, place, while_dead=lambda node, dead: N
 def check_alone(node, dead):
     assert "alone: new writes are on" in ostraka(node, "keyspace", "show", "audit")
     assert "alone" in ostraka(node, "shard", "list")
-    assert "alone or short of backups" in ostraka(node, "status")
+    assert "with too few in-sync backups" in ostraka(node, "status")
     wait_until(lambda: "\nostraka_shards_short_of_backups 0" not in node.get("/metrics")[1], 20,
                f"the metrics miss {dead.name}")
 
@@ -93,7 +93,7 @@ def check_recovery(cluster):
     ask(primary, 22, ("SET", "alone", 1))
     primary.kill()
     backup.start()
-    wait_until(lambda: f"goes on from the copy on {backup.name}" in
+    wait_until(lambda: f"recover from the replica on {backup.name}" in
                tool(backup, "shard", "recover", "--dry-run").stdout, 60, "it can be recovered")
     ostraka(backup, "shard", "recover", str(shards(backup, "audit")[0]["id"]), "--yes", "--force")
     assert ask(backup, 22, ("EXISTS", "alone")) == [0]

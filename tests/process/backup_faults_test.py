@@ -76,7 +76,7 @@ def check_strangers_in_the_target(folder, source, target):
         ask(target, 2, ("SET", "third", "a client's"))
         return send()
     with Relay(target, ["second"], write_beside) as relay:
-        end(restore(folder, relay), FAILED, "database 2 has got keys meanwhile")
+        end(restore(folder, relay), FAILED, "database 2 received keys during the restore")
     assert ask(target, 2, ("GET", "third")) == [b"a client's"]
     empty(target, 1, 2)
 
@@ -86,7 +86,7 @@ def check_strangers_in_the_target(folder, source, target):
     end(restore(folder, target), FAILED, "not empty: database 2")
     assert ask(target, 2, ("GET", "third")) == [b"a client's"]
     empty(target, 2)
-    end(restore(folder, target), 0, "going on", "3 keys")
+    end(restore(folder, target), 0, "resuming", "3 keys")
     for node in (source, target):
         empty(node, 1, 2)
 
@@ -105,7 +105,7 @@ def check_key_that_expires_meanwhile(folder, source, target):
     later = types.SimpleNamespace(folder=folder)
     ClockShift(later).set_wall(2 * HOUR)
     end(begin("backup", "restore", folder, *at(target), "--db", 1, prefix=later.prefix),
-        0, "expired since: 1")
+        0, "already expired: 1")
     assert ask(target, 1, ("PEXPIRETIME", "list")) == [deadline]
     for node in (source, target):
         empty(node, 1)
@@ -155,11 +155,11 @@ class Shuttle:
 def check_database_that_moves(folder, source, target):
     shuttle = Shuttle(source)
     # The keys have left the home shard when it is read, and are in its past.
-    assert "anew" not in shuttle.back_up(folder, ["ROWS"], "range")
+    assert "restarting the backup" not in shuttle.back_up(folder, ["ROWS"], "range")
     shuttle.check_restored(folder, target, shuttle.count - 2)
     # A keyspace takes its past with it; or the moment has other keyspaces than were listed.
     for words, partition in ((["ROWS"], "whole"), (["FIX"], "slots"), (["FIX"], "whole")):
-        assert "beginning anew" in shuttle.back_up(folder, words, partition), (words, partition)
+        assert "restarting" in shuttle.back_up(folder, words, partition), (words, partition)
         shuttle.check_restored(folder, target, shuttle.count)
     # The moment falls into the copy.
     for partition in ("range", "whole"):
@@ -183,7 +183,8 @@ def check_clock_far_ahead(folder, target):
         wait_until(lambda: ask(node, SHOP, ("SET", "key", "later", "EX", HOUR),
                                ("EXPIRETIME", "key"))[1] > time.time() + 1.5 * HOUR,
                    30, "the shard is ahead")
-        end(create(folder, node), FAILED, "'lone' is 3", "ahead of the home shard", "--any-clocks")
+        end(create(folder, node), FAILED, "'lone' is 3", "ahead of the home shard",
+            "--allow-clock-skew")
         end(create(folder, node, "--any-clocks"), 0, "point 1")
     end(restore(folder, target, "--db", SHOP), 0, "1 keys")
     assert ask(target, SHOP, ("GET", "key")) == [b"later"]

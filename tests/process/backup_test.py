@@ -137,29 +137,29 @@ def make_points_under_load(cluster, folder):
         tool = create(folder, first, *SLOWLY)
         wait_for_files(folder, 1, 3)
         tool.send_signal(signal.SIGSTOP)  # it holds the lock for as long as that takes
-        end(create(folder, second), FAILED, "another backup is being made")
+        end(create(folder, second), FAILED, "another backup is writing")
         tool.kill()
         tool.wait()
-        end(begin("backup", "list", folder), 0, "point 1 is not finished")
+        end(begin("backup", "list", folder), 0, "point 1 is incomplete")
         shard = next(each for each in json.loads(order(first, "shard", "list", "--json"))["shards"]
                      if each["keyspace"] == "bank")
         order(first, "shard", "split", shard["id"], "--at", "c")
         tellers.go_on()
-        end(create(folder, second), 0, "going on with point 1", "full")
+        end(create(folder, second), 0, "resuming point 1", "full")
 
         tellers.go_on()
         tool = create(folder, third, "--rate-mb", 1)
         wait_until((folder / "point-000002/unfinished").exists, 30, "point 2 is begun")
         third.kill()
         third.start()
-        assert "anew" not in end(tool, 0, "the changes since point 1")
+        assert "restarting the backup" not in end(tool, 0, "incremental since point 1")
 
         tellers.go_on()
         tool = create(folder, first, *SLOWLY, "--patience", 0)
         wait_until((folder / "point-000003/unfinished").exists, 30, "point 3 is begun")
         first.kill()
-        end(tool, UNREACHABLE, "through any node")
-        end(create(folder, second), 0, "going on with point 3")
+        end(tool, UNREACHABLE, "against any node")
+        end(create(folder, second), 0, "resuming point 3")
     sizes = [point["bytes"] for point in points(folder)]
     assert len(sizes) == 3 and max(sizes[1:]) * 20 < sizes[0], sizes
     assert {oct(each.stat().st_mode & 0o777) for each in (folder, *folder.rglob("*"))} == {
@@ -213,10 +213,10 @@ def check_a_lost_cluster(folder):
             node.wipe()
         cluster.start_all()
         wait_for_backups(cluster)
-        end(create(folder, first), FAILED, "another cluster")
+        end(create(folder, first), FAILED, "different cluster")
         end(begin("backup", "restore", folder, *at(first)), USAGE, "--http")
         end(begin("backup", "restore", folder, *at(first), "--http",
-                  f"127.0.0.1:{small.nodes[0].http}"), USAGE, "another cluster")
+                  f"127.0.0.1:{small.nodes[0].http}"), USAGE, "different cluster")
         end(restore(folder, first), 0, "restored point 3")
         assert balances(first) in seen
         bank = json.loads(order(first, "keyspace", "show", "bank", "--json"))
@@ -257,9 +257,9 @@ def check_types_and_times(folder, source, target):
     ask(source, 0, ("FLUSHDB",), ("SET", "later", 1))
     ask(source, BANK, ("DEL", "large:hash"), ("LPOP", "large:list", 5), ("SET", "later", 1))
     end(create(folder, source), 0, "point 2")
-    end(begin("backup", "list", folder), 0, "keyspace 'kept' (database 17): --at from")
+    end(begin("backup", "list", folder), 0, "keyspace 'kept' (database 17): --at 2")
 
-    end(restore(folder, target), 0, "libraries of functions: 1")
+    end(restore(folder, target), 0, "function libraries: 1")
     for database in (0, BANK, SLOTS):
         assert contents(target, database) == contents(source, database), database
     assert ask(target, 0, ("FCALL", "answer", 0), ("EVALSHA", digest, 0)) == [42, 7]
@@ -269,7 +269,7 @@ def check_types_and_times(folder, source, target):
     assert "commit wait: 1ms" in order(target, "keyspace", "show", "kept")
     assert "pipeline order: per-key" in order(target, "keyspace", "show", "kept")
     with running(3) as larger:
-        end(restore(folder, larger.nodes[0]), 0, "libraries of functions: 1")
+        end(restore(folder, larger.nodes[0]), 0, "function libraries: 1")
         for database in (0, BANK, SLOTS):
             assert contents(larger.nodes[2], database) == contents(source, database), database
 
@@ -292,10 +292,10 @@ def check_damage(folder, target):
             if damaged is not None:
                 path.write_bytes(damaged)
             name = f"point-000001/{path.name}"
-            end(begin("backup", "verify", folder), FAILED, name, "point 2 is not whole")
+            end(begin("backup", "verify", folder), FAILED, name, "point 2 is damaged")
             end(restore(folder, target), FAILED, name, "nothing was written")
         path.write_bytes(whole)
-    end(begin("backup", "verify", folder), 0, "point 1 is whole", "point 2 is whole")
+    end(begin("backup", "verify", folder), 0, "point 1 is intact", "point 2 is intact")
     assert ask(target, 0, ("DBSIZE",)) == [0]
 
 
@@ -314,8 +314,8 @@ def check_broken_restore(folder, source, target):
         tool.kill()
         tool.wait()
         client.call("CLIENT", "UNPAUSE")
-    end(restore(folder, target, "--db", "7,8"), FAILED, "another restore")
-    end(restore(folder, target, "--db", 7), 0, "going on", "60000 keys")
+    end(restore(folder, target, "--db", "7,8"), FAILED, "different interrupted restore")
+    end(restore(folder, target, "--db", 7), 0, "resuming", "60000 keys")
     keys = [f"pad:{i}" for i in range(60_000)]
     assert ask(target, 7, ("MGET", *keys)) == ask(source, 7, ("MGET", *keys))
     empty(target, 7)
@@ -350,15 +350,16 @@ def check_first_format(target):
 def check_wrong_input(folder, node):
     nothing = folder.parent / "nothing"
     for verb in ("list", "verify", "restore"):
-        end(begin("backup", verb, nothing), USAGE, "is no folder")
+        end(begin("backup", verb, nothing), USAGE, "is not a directory")
     end(begin("backup", "create", nothing, "--endpoint", f"127.0.0.1:{node.http}"), UNREACHABLE)
     assert not nothing.exists()
-    end(begin("backup", "verify", folder.parent), FAILED, "no finished backup")
+    end(begin("backup", "verify", folder.parent), FAILED, "no completed backup")
     end(create(nothing / "below", node), USAGE, "nothing/below")
     end(create(folder, node, "--rate-mb", -1), USAGE, "--rate-mb")
     for flags, said in ((("--at", "2026-03-01T14:30:00"), "zone"), (("--at", FAR), "later than"),
-                        (("--point", 9), "no point 9"), (("--db", 99), "no database 99"),
-                        (("--keyspace", "nope"), "no keyspace 'nope'")):
+                        (("--point", 9), "point 9 does not exist"),
+                        (("--db", 99), "database 99 did not exist"),
+                        (("--keyspace", "nope"), "keyspace 'nope' did not exist")):
         end(restore(folder, node, *flags), USAGE, said)
     with node.client() as client:
         for words in (("NOPE",), ("ROWS", 2, 5, 1, "", ""), ("ROWS", 1, 5, 6, "", ""),

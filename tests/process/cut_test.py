@@ -85,12 +85,12 @@ class Load(threading.Thread):
 def under_load(cluster):
     loads = [Load(node, bears_errors=False) for node in cluster.nodes]
     said = alter(cluster.nodes[0], "--partition", "range", "--split-at", "k3,k6")
-    assert "SWAPDB" in said and "is cut by range" in said, said
+    assert "SWAPDB" in said and "is sharded by range" in said, said
     assert len(shown(cluster.nodes[1])["shards"]) >= 3
     check_filled(cluster.nodes[2])
     exported = order(cluster.nodes[0], "export", f"{cluster.folder}/dump.rdb")
     assert int(exported.split()[1]) >= KEYS + 2, exported
-    assert "is whole" in alter(cluster.nodes[1], "--partition", "whole")
+    assert "is unsharded" in alter(cluster.nodes[1], "--partition", "whole")
     for load in loads:
         load.end()
     print(f"  the longest that a client waited: {max(l.longest for l in loads) * 1000:.0f} ms")

@@ -84,9 +84,9 @@ def check_users(node, redis, http):
     printed("scan", "--endpoint", redis, OSTRAKA_USER="app", OSTRAKA_PASSWORD="app-secret")
     printed("bench", "--redis", redis, *app, "--clients", "1", "--duration", "0.1", "--warmup", "0",
             "--keys", "1")
-    expect_refusal(["member", "list", "--endpoint", http], FAILED, "needs a password",
+    expect_refusal(["member", "list", "--endpoint", http], FAILED, "requires a password",
                    "--password-file")
-    expect_refusal(["member", "list", "--endpoint", http, *app], FAILED, "refused the password")
+    expect_refusal(["member", "list", "--endpoint", http, *app], FAILED, "rejected the password")
     admin = ("--endpoint", http, "--password-file", str(top / "admin"))
     printed("put", "k", "kept", "--db", "18", "--endpoint", redis, *app)
     printed("backup", "create", str(top / "backup"), "--endpoint", redis, *app)

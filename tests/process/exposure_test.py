@@ -44,7 +44,7 @@ def check_acl_file():
         node.start()
         for text in ("", OPEN):
             users.write_text(text)
-            read_files_again(node, "the users stay as they were")
+            read_files_again(node, "the users are unchanged")
             assert anonymous_reply(port).startswith("NOAUTH")
         node.kill()
 

@@ -70,9 +70,9 @@ def check_hot_key(node, rng):
         wait_until(lambda: any(shard["hot_key"] for shard in shards(node, "one")), 60, "a hot key")
         assert "famous\\x0a" in ostraka(node, "shard", "list")
         wait_until(lambda: do_all_report(node), 60, "each node tells what it uses")
-        assert "PROCESSOR" in ostraka(node, "node", "list", "--load").upper()
+        assert "cpu_percent" in ostraka(node, "node", "list", "--load")
         assert len(shards(node, "one")) == 1
-    assert "no other node is free" in ostraka(node, "node", "remove", "n3", code=1)
+    assert "no other node can take" in ostraka(node, "node", "remove", "n3", code=1)
 
 
 def main():

@@ -147,7 +147,7 @@ def main():
             writers.wait_for_progress()
 
             before_drain = dict(writers.refused)
-            assert "copies left on n3: 0" in ostraka(first, "node", "drain", "n3")
+            assert "replicas left on n3: 0" in ostraka(first, "node", "drain", "n3")
             assert "sessions" not in ostraka(first, "shard", "list", "--node", "n3")
             assert "sessions" in ostraka(first, "shard", "list", "--node", "n4")
             print_balance(first, "n3 drained")
@@ -162,7 +162,7 @@ def main():
             assert "shards: 12" in ostraka(first, "status")
             assert "zone=b" in ostraka(first, "node", "label", "n4", "zone=b")
             assert "no node is named" in ostraka(first, "node", "remove", "n9", code=1)
-        assert "n3 is removed" in ostraka(first, "node", "remove", "n3")
+        assert "n3 was removed" in ostraka(first, "node", "remove", "n3")
         cluster.nodes[2].kill()
         for node in cluster.nodes:
             if node.is_running():

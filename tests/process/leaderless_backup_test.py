@@ -61,13 +61,13 @@ def make_points(cluster, folder):
         return done.returncode == FAILED and f"away: {third.name}. " in done.stderr
     wait_until(is_refused, 30, "the member that is away is named")
     third.start()
-    end(create(folder, second), 0, "going on with point 3", "the changes since point 2")
+    end(create(folder, second), 0, "resuming point 3", "incremental since point 2")
     full, without, whole = points(folder)
     assert third.name in without["parts"][-1]["absent"] and not whole["parts"][-1]["absent"]
     assert whole["bytes"] * 10 < full["bytes"], (whole, full)
-    end(begin("backup", "verify", folder), 0, "point 3 is whole")
+    end(begin("backup", "verify", folder), 0, "point 3 is intact")
     end(restore(folder, first, "--at", whole["time_ms"], "--keyspace", "carts"), USAGE,
-        "it is leaderless")
+        "leaderless keyspaces do not support")
 
 
 def check_beside_tombstones(cluster, folder):
@@ -83,14 +83,14 @@ def check_beside_tombstones(cluster, folder):
 
 
 def check_one_node(node, folder):
-    said = end(restore(folder, node), USAGE, "waits for 2 copies")
+    said = end(restore(folder, node), USAGE, "requires 2 replicas")
     end(begin(*said.splitlines()[-1].split()[1:]))
     end(restore(folder, node), 0, f"{len(AFTER)} keys")
     assert contents(node) == AFTER
     assert ask(node, DATABASE, ("INCR", "visits")) == [14]
     order(node, "keyspace", "drop", "carts", "--yes")
     make_keyspace(node)
-    end(restore(folder, node), 0, "have only what GET gave: 1")
+    end(restore(folder, node), 0, "the value that GET returned: 1")
     assert ask(node, DATABASE, ("GET", "cart"), ("PEXPIRETIME", "cart")) == [b"eggs", FAR]
     ask(node, DATABASE, ("FLUSHDB",))
     end(restore(folder, node, "--point", 2), 0, "was read without")

@@ -55,11 +55,11 @@ def check_removal(cluster):
     wait_until(lambda: row_of(leader, silent.name).get("copies") == 0 or
                "may_hold_only_copy" in row_of(leader, silent.name), 30, "it is found silent")
     refusal = ostraka(leader, "node", "remove", silent.name, code=1)
-    assert "only copy" in refusal and "(carts)" in refusal and "--force" in refusal, refusal
+    assert "only replica" in refusal and "(carts)" in refusal and "--force" in refusal, refusal
     code, shown = decline_member_removal(leader, silent.name)
-    assert code == 1 and "only copy" in shown and "Type 'yes'" in shown, (code, shown)
+    assert code == 1 and "only replica" in shown and "Type 'yes'" in shown, (code, shown)
     assert row_of(leader, silent.name)["draining"] is False
-    assert "is removed" in ostraka(leader, "node", "remove", silent.name, "--force")
+    assert "was removed" in ostraka(leader, "node", "remove", silent.name, "--force")
     silent.resume()
 
     def is_refused():

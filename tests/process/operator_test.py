@@ -111,7 +111,7 @@ def check_silence(node):
 def check_bench(node):
     code, _, errors = run("bench", "--redis", f"127.0.0.1:{node.redis}", "--duration", "0.2",
                           "--warmup", "0", "--clients", "1", "--keys", "10")
-    assert code == 0 and "are left in the database" in errors, errors
+    assert code == 0 and "remain in the database" in errors, errors
 
 
 def main():

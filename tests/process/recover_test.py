@@ -24,7 +24,7 @@ def recover(node, *flags, answer=""):
 def check_refusals(survivor, folder):
     """While a server runs, of nothing, of another engine, and when the answer is no."""
     running = recover(survivor, "--yes")
-    assert running.returncode == REFUSED and "a process uses" in running.stderr, running.stderr
+    assert running.returncode == REFUSED and "is using the" in running.stderr, running.stderr
     other = "zab" if survivor.status()["engine"] != "zab" else "raft"
     survivor.kill()
     wrong = recover(survivor, "--yes", "--engine", other)
@@ -71,7 +71,7 @@ def check_keyspace(node, database):
 
 def contribute(node, survivor):
     done = recover(node, "--contribute", "--yes")
-    assert done.returncode == DONE and "1 of 3 shards are here" in done.stdout, done
+    assert done.returncode == DONE and "1 of 3 shards are on this node" in done.stdout, done
     node.flags = ["--peer", f"127.0.0.1:{node.peer}", "--join", f"127.0.0.1:{survivor.peer}"]
     node.start()
 

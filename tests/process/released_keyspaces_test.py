@@ -98,7 +98,7 @@ def check_backup(archive):
     with running(3) as cluster:
         content = unpack(archive, cluster.folder)
         folder = pathlib.Path(cluster.folder) / "backup"
-        end(begin("backup", "verify", folder), 0, "point 1 is whole", "point 2 is whole")
+        end(begin("backup", "verify", folder), 0, "point 1 is intact", "point 2 is intact")
         end(restore(folder, cluster.nodes[0]), 0, "restored point 2")
         check(cluster.nodes[1], content)
         overwrite(cluster.nodes[2], content, "restored")

@@ -30,7 +30,7 @@ def main():
         ask(source, 0, ("MSET", "first", 1, "second", 2))
         ask(source, PAIR, ("SET", "third", 3))
         end(create(folder, source))
-        check_refused(folder, target, "waits for 2 copies", "--mode availability")
+        check_refused(folder, target, "requires 2 replicas", "--mode availability")
         order(target, "keyspace", "create", "pair", "--db", PAIR + 1, "--shards", 1)
         ask(target, PAIR + 1, ("DBSIZE",))
         check_refused(folder, target, "database 17 in the backup and database 18 here")

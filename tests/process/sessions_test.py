@@ -163,7 +163,7 @@ def check_the_choice(node):
 def check_what_a_ring_shows(node):
     def shown_with_all_clocks():
         shown = ostraka(node, "keyspace", "show", "ring")
-        return "not read lately" not in shown and shown
+        return "no recent clock measurement" not in shown and shown
 
     shown = wait_until(shown_with_all_clocks, 30, "all clocks are read")
     assert "its reads wait for 2 and its writes for 2 of 3 copies" in shown, shown

@@ -67,8 +67,8 @@ def shards(node, keyspace):
 
 
 def wait_until_whole(node, keyspace):
-    wait_until(lambda: "nothing is wrong" in ostraka(node, "keyspace", "show", keyspace), 60,
-               f"nothing is wrong with {keyspace}")
+    wait_until(lambda: "no problems found" in ostraka(node, "keyspace", "show", keyspace), 60,
+               f"no problems found with {keyspace}")
 
 
 def check_moves(cluster):
@@ -86,7 +86,7 @@ def check_moves(cluster):
     ostraka(first, "shard", "transfer", number, "--to", heir)
     # The node that leads has to hand over first.
     said = ostraka(first, "shard", "move", number, "--from", heir, "--to", others[0], "--pin")
-    assert f"is on {others[0]} now" in said, said
+    assert f"is now on {others[0]}" in said, said
     wait_until(lambda: set(shards(first, "orders")[0]["copies"]) ==
                set(shard["copies"]) - {heir} | {others[0]}, 10, "the list says where it is")
     assert "unpinned" in ostraka(first, "shard", "unpin", number)
@@ -135,10 +135,10 @@ def check_recovery(cluster, sessions):
         return all(f"shard {number} (sessions" in asked for number in lost)
     wait_until(are_listed, 20, "the shards that lost their majority are listed")
     assert "there" in ostraka(home, "shard", "recover", "--yes", code=REFUSED), "too early"
-    assert "nothing was done" in ostraka(home, "shard", "recover", "--force", code=REFUSED,
-                                         typed="no\n")
+    assert "nothing was changed" in ostraka(home, "shard", "recover", "--force", code=REFUSED,
+                                            typed="no\n")
     said = ostraka(home, "shard", "recover", "--force", typed="yes\n")
-    assert said.count("goes on from") >= len(lost), said
+    assert said.count("recover from the") >= len(lost), said
     names = {node.name for node in gone}
 
     def is_each_led():
@@ -146,7 +146,7 @@ def check_recovery(cluster, sessions):
         leaders = {row["leader"] for row in shards(home, "sessions")}
         if leaders and not leaders & {None, "", *names}:
             return True
-        if "goes on from" in ostraka(home, "shard", "recover", "--dry-run"):
+        if "recover from the" in ostraka(home, "shard", "recover", "--dry-run"):
             ostraka(home, "shard", "recover", "--force", typed="yes\n")
         return False
     wait_until(is_each_led, 60, "each shard has a leader again")

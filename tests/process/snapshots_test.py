@@ -135,9 +135,9 @@ def check_policy(node):
     with session(node) as client:
         client.execute_command("OSTRAKA.BEGIN", "AT", -60_000)
         assert "keyspace alter NAME --history" in refusal(client, "GET", "a:text")
-    assert "history: 1h; can be read from 2" in order(node, "keyspace", "alter", "shop",
-                                                      "--history", "60m")
-    assert "history: 10m, for all of databases 0 to 15" in order(node, "keyspace", "alter", 0,
+    assert "history: 1h; readable from 2" in order(node, "keyspace", "alter", "shop",
+                                                   "--history", "60m")
+    assert "history: 10m, shared by all unsharded data" in order(node, "keyspace", "alter", 0,
                                                                  "--history", "10m")
     assert "history: 10m" in order(node, "keyspace", "show", 9)
     assert order(node, "keyspace", "list").split()[-1] == "1h"
@@ -152,7 +152,7 @@ def check_txn(node, past):
     assert order(node, "txn", "--db", DATABASE, "--at", time,
                  text="LLEN p:list\n") == f"{LARGE}\ncommitted\n"
     assert order(node, "txn", "--snapshot", text="INCR n\n") == "1\ncommitted\n"
-    for flags, code, why in ((["--at", "noon"], 2, "is no time"),
+    for flags, code, why in ((["--at", "noon"], 2, "is not a valid time"),
                              (["--locking", "--snapshot"], 2, "excludes"),
                              (["--locking"], 1, "needs a database in shards"),
                              (["--at", "2999-01-01T00:00Z"], 1, "has not come yet"),

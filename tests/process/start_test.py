@@ -67,8 +67,8 @@ def check_refusals(folder):
     if run("version", **how)[0] != 0:
         print("  (unwritable folders are not tried: the program cannot be run by another user)")
         return
-    expect_refusal(flags(locked, ports), 1, "ermission denied", "rights", "--data-dir", **how)
-    expect_refusal(flags(locked / "new", ports), 1, "ermission denied", "rights", "--data-dir",
+    expect_refusal(flags(locked, ports), 1, "ermission denied", "the owner", "--data-dir", **how)
+    expect_refusal(flags(locked / "new", ports), 1, "ermission denied", "the owner", "--data-dir",
                    **how)
 
 

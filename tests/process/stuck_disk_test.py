@@ -43,7 +43,7 @@ def main():
         try:
             node.process.terminate()
             # What strace holds cannot end before strace does.
-            wait_until(lambda: b"the disk did not answer in time" in node.output(), 20,
+            wait_until(lambda: b"the disk did not respond in time" in node.output(), 20,
                        f"{node.name} gives up waiting")
         finally:
             tracer.kill()

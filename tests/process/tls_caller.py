@@ -41,7 +41,7 @@ def expect_line(node, start, text):
     wait_until(lambda: text.encode() in node.output(start), 20, f"{node.name} says '{text}'")
 
 
-def read_files_again(node, told="is good until"):
+def read_files_again(node, told="is valid until"):
     start = len(node.output())
     node.process.send_signal(signal.SIGHUP)
     expect_line(node, start, told)

@@ -60,7 +60,7 @@ class Rotation:
             whole = file.read_bytes()
             for part in (b"", whole[:-100]):
                 file.write_bytes(part)
-                read_files_again(node, "stays as it was")
+                read_files_again(node, "is unchanged")
                 self.expect_served(self.new_client, True)
             file.write_bytes(whole)
         self.expect_writes()
@@ -91,11 +91,11 @@ def main():
         rotation.believe(rotation.old)
         rotation.believe(rotation.old, rotation.new)
         rotation.check_half_written()
-        assert not any(b"ends in" in node.output() for node in cluster.nodes)
-        rotation.renew(30, "ends in 29 days")
+        assert not any(b"expires in" in node.output() for node in cluster.nodes)
+        rotation.renew(30, "expires in 29 days")
         rotation.believe(rotation.new)
         rotation.check_expiry()
-        rotation.renew(120, "is good until")
+        rotation.renew(120, "is valid until")
         rotation.check_newcomer()
     print("ok")
 

@@ -102,13 +102,13 @@ def check_reload(node: Node, port: int, authority: Authority, app: Certificate) 
     old = serial_shown(port, authority, app)
     own = authority.issue(node.name, "IP:127.0.0.1", days=10)
     node.process.send_signal(signal.SIGHUP)
-    wait_for_line(node, "TLS", "ends in 9 days")
+    wait_for_line(node, "TLS", "expires in 9 days")
     new = wait_until(lambda: (now := serial_shown(port, authority, app)) != old and now, 20,
                      "new connections get the new certificate")
     assert connected.client_id() == before, "the connection was not kept"
     own.cert.write_bytes(own.cert.read_bytes()[:200])
     node.process.send_signal(signal.SIGHUP)
-    wait_for_line(node, "SIGHUP: --tls-cert-file", "the certificate stays as it was")
+    wait_for_line(node, "SIGHUP: --tls-cert-file", "the certificate is unchanged")
     assert serial_shown(port, authority, app) == new and connected.client_id() == before
     connected.close()
 

@@ -75,7 +75,7 @@ def main():
         leader = cluster.leader()
         others = [node for node in cluster.nodes if node.name != leader]
         others[0].process.send_signal(signal.SIGHUP)
-        wait_until(lambda: b"the users stay as they were" in others[0].output(), 10,
+        wait_until(lambda: b"the users are unchanged" in others[0].output(), 10,
                    "the wrong file is named")
         cluster.node(leader).kill()
         cluster.wait_for_leader(other_than=leader)

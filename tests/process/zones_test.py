@@ -59,9 +59,9 @@ def main():
         check_expiry_is_counted(first)
         check_pin(first, number)
 
-        assert "furthest from even" in ostraka(first, "status")
+        assert "maximum imbalance" in ostraka(first, "status")
         cluster.node("n2").kill()
-        wait_for_status(first, "2 with too few copies")
+        wait_for_status(first, "2 under-replicated")
         wait_for_status(first, "some replicas of a shard share a zone")
         wait_until(lambda: [sorted(row["copies"]) for row in shards(first, "orders")] ==
                    [["n1", "n3", "n4"]] * 2, 60, "two in one zone are better than one too few")

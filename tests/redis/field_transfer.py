@@ -49,7 +49,7 @@ def through_own_file(endpoint, folder):
     fill(ours, sizes)
     assert ours.ask("DUMP", "paged").kind == "-"
     before = deadlines(ours, sizes)
-    assert "fields that expire: 4;" in run("export", f"{folder}/own.rdb", "--endpoint", endpoint)
+    assert "field TTLs: 4;" in run("export", f"{folder}/own.rdb", "--endpoint", endpoint)
     ours.ask("FLUSHALL")
     run("import", f"{folder}/own.rdb", "--endpoint", endpoint)
     assert deadlines(ours, sizes) == before

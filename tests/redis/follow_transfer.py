@@ -138,7 +138,7 @@ def renewed_deadlines(ours, endpoint):
         told = end(importing)
     assert deadlines(ours, "dumped", "sent", "m", "over", PLACE) == [FAR, -1, FAR, -2, -2]
     assert ours.ask("GET", "m").content == b"2"
-    assert 0 < ours.ask("TTL", "left").content <= 900 and "times to live" in told
+    assert 0 < ours.ask("TTL", "left").content <= 900 and "relative TTLs" in told
     assert field_deadlines(ours, "small", 3) == [-1, -2, FAR]
     assert field_deadlines(ours, "large", 602) == [-1, -2] + [FAR] * 600
     assert field_deadlines(ours, "new", 2) == [-1, -2]
@@ -312,7 +312,7 @@ def progress_on_a_terminal(ours, endpoint):
 def long_key(_, endpoint):
     source = Source(dump_of(string_key(b"k" * 70000, FAR)))
     told = run("import", f"redis://{source.endpoint}", "--endpoint", endpoint, code=1)
-    assert "was not taken" in told and len(told) < 1000, len(told)
+    assert "was rejected" in told and len(told) < 1000, len(told)
 
 
 CASES = (renewed_deadlines, lost_source, killed_import, database_of_a_replica,

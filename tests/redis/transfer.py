@@ -109,7 +109,7 @@ def load(cluster, redis_server, redis, folder):
     print(" ", run("import", file, "--endpoint", endpoint).strip(), flush=True)
     assert_same(ours, redis)
     text = run("import", file, "--endpoint", endpoint, code=1)
-    assert "has keys already" in text, text
+    assert "already has keys" in text, text
     ours.ask("FLUSHALL")
     ours.close()
     redis.ask("CONFIG", "SET", "requirepass", "p@ss")
@@ -203,7 +203,7 @@ def bring_back(endpoint, redis, folder):
     before = content(ours)
     file = f"{folder}/exported.rdb"
     print(" ", run("export", file, "--endpoint", endpoint).strip(), flush=True)
-    assert "is there already" in run("export", file, "--endpoint", endpoint, code=2)
+    assert "already exists" in run("export", file, "--endpoint", endpoint, code=2)
     assert os.stat(file).st_mode & 0o077 == 0
     redis.ask("FLUSHALL")
     redis.ask("FUNCTION", "FLUSH")

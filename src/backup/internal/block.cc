@@ -23,7 +23,7 @@ void append_row(std::string& rows, const Row& row) {
 }
 
 std::string encode_block(base::ByteView rows, std::uint64_t seed) {
-  OSTRAKA_ASSERT(rows.size() <= kBlockBytesMax, "no row is that large");
+  OSTRAKA_ASSERT(rows.size() <= kBlockBytesMax, "a block exceeds the maximum size");
   const int plain = static_cast<int>(rows.size());
   std::string encoded;
   base::Writer out(encoded);
@@ -32,7 +32,7 @@ std::string encode_block(base::ByteView rows, std::uint64_t seed) {
   const int room = LZ4_compressBound(plain);
   encoded.resize(head + static_cast<std::size_t>(room));
   const int packed = LZ4_compress_default(rows.data(), encoded.data() + head, plain, room);
-  OSTRAKA_ASSERT(packed > 0, "there is room for the worst case");
+  OSTRAKA_ASSERT(packed > 0, "the buffer fits the worst-case compressed size");
   encoded.resize(head + static_cast<std::size_t>(packed));
   out.u64(base::hash64(encoded, seed));
   return encoded;

@@ -19,7 +19,8 @@ KindWriter::KindWriter(Writing& writing, codec::RowKind kind)
 
 base::Status KindWriter::add(base::ByteView key, base::ByteView value) {
   if (key <= last_key_ || key.size() + value.size() > kBlockBytesMax * 3 / 4) {
-    return base::fail(base::ErrorCode::malformed, "the cluster gave a row that cannot be");
+    return base::fail(base::ErrorCode::malformed,
+                      "the cluster sent a row that is out of order or too large");
   }
   OSTRAKA_TRY(mark_gone_below(key));
   last_key_ = key;

@@ -14,7 +14,7 @@ Balance::Balance(const LoadOptions& options)
 }
 
 void Balance::connected(std::size_t endpoint) {
-  OSTRAKA_ASSERT(endpoints_[endpoint].connections < clients_, "a connection for each client");
+  OSTRAKA_ASSERT(endpoints_[endpoint].connections < clients_, "at most one connection per client");
   if (++endpoints_[endpoint].connections == clients_) {
     update();
   }
@@ -22,7 +22,7 @@ void Balance::connected(std::size_t endpoint) {
 
 void Balance::disconnected(std::size_t endpoint) {
   Endpoint& one = endpoints_[endpoint];
-  OSTRAKA_ASSERT(one.connections > 0, "more connections broke than there were");
+  OSTRAKA_ASSERT(one.connections > 0, "more connections closed than were open");
   if (one.connections-- == clients_) {
     ++one.presence;
     update();

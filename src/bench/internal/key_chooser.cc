@@ -29,7 +29,7 @@ double zeta(std::uint64_t n) {
 
 KeyChooser::KeyChooser(Distribution distribution, std::uint64_t keys, std::uint64_t seed)
     : distribution_(distribution), keys_(keys), prng_(seed) {
-  OSTRAKA_ASSERT(keys > 0, "a load needs a key");
+  OSTRAKA_ASSERT(keys > 0, "the key count must be positive");
   if (distribution == Distribution::zipfian) {
     zeta_ = zeta(keys);
     alpha_ = 1.0 / (1.0 - kTheta);
@@ -47,7 +47,7 @@ std::uint64_t KeyChooser::next() {
     case Distribution::zipfian:
       return zipfian();
   }
-  OSTRAKA_UNREACHABLE("a distribution outside the enumeration");
+  OSTRAKA_UNREACHABLE("unknown key distribution");
 }
 
 std::uint64_t KeyChooser::zipfian() {

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 #include <utility>
 
@@ -52,7 +53,7 @@ class NodeRequest {
                                    : std::string();
     return {
         .code = may_try_next_ ? kExitUnreachable : kExitUnknown,
-        .complaint = quorum.empty() ? complaint(answer.error()) : "no answer in time; " + quorum};
+        .complaint = quorum.empty() ? complaint(answer.error()) : "request timed out; " + quorum};
   }
 
   // After run(): it failed, and sending it to another node cannot apply a change twice.
@@ -119,7 +120,7 @@ class NodeRequest {
     }
     return fmt::format(
         "the cluster has no quorum: {} reaches only {} of {} voters. Start or reconnect {}; if "
-        "they are lost for good, see 'ostraka recover --help'",
+        "they are permanently lost, see 'ostraka recover --help'",
         address_, voters - absent.size(), voters, fmt::join(absent, ", "));
   }
 
@@ -128,17 +129,39 @@ class NodeRequest {
   bool may_try_next_ = false;
 };
 
+// Columns are named by their JSON field. Released fields keep their names, so a table shows the
+// standard term where the two differ.
+std::string_view heading_of(std::string_view field) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kHeadings{{
+      {"answers", "reachable"},
+      {"copies", "replicas"},
+      {"doing", "activity"},
+      {"hands_off", "has_hints"},
+      {"leads", "leaders"},
+      {"led", "with_leader"},
+      {"place", "ring_state"},
+      {"processor_percent", "cpu_percent"},
+  }};
+  for (const auto& [name, heading] : kHeadings) {
+    if (name == field) {
+      return heading;
+    }
+  }
+  return field;
+}
+
 }  // namespace
 
 std::string password_complaint(const std::string& address, bool was_given, const char* flag) {
   return fmt::format(
       "{} {}: give the node's --requirepass password with {} (the HTTP port has no ACL users)",
-      address, was_given ? "refused the password" : "needs a password", flag);
+      address, was_given ? "rejected the password" : "requires a password", flag);
 }
 
 void AdminEndpoint::declare(CLI::App& app) {
   app.add_option("--endpoint", address,
-                 "HTTP address or URL of any node, or a list (or OSTRAKA_ENDPOINT; 127.0.0.1:8379)")
+                 "HTTP address or URL of any node, or a comma-separated list (default: "
+                 "OSTRAKA_ENDPOINT or 127.0.0.1:8379)")
       ->envname("OSTRAKA_ENDPOINT");
   add_user_flag(app, user);
   add_password_flags(app, password);
@@ -216,14 +239,14 @@ int ask(const AdminEndpoint& endpoint, client::HttpCall call, Json& out) {
 void print_table(const Json& rows, const std::vector<const char*>& columns) {
   std::vector<std::size_t> widths;
   for (const char* column : columns) {
-    std::size_t width = std::string_view(column).size();
+    std::size_t width = heading_of(column).size();
     for (const Json& row : rows) {
       width = std::max(width, console::printable(cell(row, column)).size());
     }
     widths.push_back(width);
   }
   for (std::size_t i = 0; i < columns.size(); ++i) {
-    fmt::print("{:<{}}  ", columns[i], widths[i]);
+    fmt::print("{:<{}}  ", heading_of(columns[i]), widths[i]);
   }
   fmt::print("\n");
   for (const Json& row : rows) {

@@ -24,14 +24,16 @@ base::Error error_in(const std::string& reply) {
     return {base::ErrorCode::busy, reply};
   }
   if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::past_is_gone)))) {
-    return {base::ErrorCode::past_is_gone, "the cluster keeps the values of that moment no longer"};
+    return {base::ErrorCode::past_is_gone,
+            "the cluster no longer retains the versions at the snapshot timestamp"};
   }
   if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::not_found)))) {
-    return {base::ErrorCode::not_found, "a keyspace was made or dropped meanwhile"};
+    return {base::ErrorCode::not_found, "a keyspace was created or dropped during the backup"};
   }
-  return {base::ErrorCode::invalid_argument, client::is_unknown_command(reply)
-                                                 ? "this server is no Ostraka that knows backups"
-                                                 : reply};
+  return {base::ErrorCode::invalid_argument,
+          client::is_unknown_command(reply)
+              ? "this server is not an Ostraka release that supports backups"
+              : reply};
 }
 
 }  // namespace
@@ -80,7 +82,7 @@ base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
                                 const std::string& problem) {
   if (std::chrono::steady_clock::now() - since >= options_.patience) {
     return base::fail(base::ErrorCode::connection_refused,
-                      fmt::format("{} did not serve for {} s: {}", server_.address,
+                      fmt::format("{} was unavailable for {} s: {}", server_.address,
                                   options_.patience.count(), problem));
   }
   if (progress_.is_due()) {
@@ -118,7 +120,7 @@ base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
   }
   OSTRAKA_ASSIGN(const client::Reply reply, call(words));
   if (reply.items.size() != 2 * holds.size()) {
-    return base::fail(base::ErrorCode::malformed, fmt::format("the answer to {}", words[1]));
+    return base::fail(base::ErrorCode::malformed, fmt::format("malformed reply to {}", words[1]));
   }
   std::vector<codec::FixedMoment> fixed;
   for (std::size_t i = 0; i < reply.items.size(); i += 2) {
@@ -171,7 +173,7 @@ base::Result<std::string> BackupClient::gather(const backup::Part& part,
   if (const std::size_t at = problem.find(lead); at != std::string::npos) {
     return base::fail(
         base::ErrorCode::no_quorum,
-        fmt::format("{} is leaderless, and any member may have its last writes; {}",
+        fmt::format("{} is leaderless, so any replica may hold its latest writes; {}",
                     backup::name_of(part.keyspace), problem.substr(at + lead.size())));
   }
   return std::unexpected(reply.error());

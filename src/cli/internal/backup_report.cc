@@ -49,7 +49,7 @@ void print_point(const backup::Folder& folder, const backup::Manifest& point) {
     fmt::print("  {}{}\n", backup::name_of(part.keyspace),
                part.since == point.moment
                    ? ""
-                   : fmt::format(": --at from {} on", backup::text_of_moment(part.since)));
+                   : fmt::format(": --at {} or later", backup::text_of_moment(part.since)));
   }
 }
 
@@ -66,7 +66,7 @@ std::set<std::uint32_t> finished_numbers(const backup::Folder& folder) {
 
 void print_begun(const backup::Folder& folder) {
   if (folder.begun.has_value()) {
-    fmt::print("point {} is not finished: 'ostraka backup create' is at it, or goes on with it\n",
+    fmt::print("point {} is incomplete: 'ostraka backup create' is running, or will resume it\n",
                *folder.begun);
   }
 }
@@ -83,8 +83,8 @@ std::string backup_size_text(std::uint64_t bytes) {
 
 std::string describe_point(const backup::Manifest& point) {
   return fmt::format(
-      "point {} of {}: {}, {}", point.number, backup::text_of_moment(point.moment),
-      point.base == 0 ? "full" : fmt::format("the changes since point {}", point.base),
+      "point {} at {}: {}, {}", point.number, backup::text_of_moment(point.moment),
+      point.base == 0 ? "full" : fmt::format("incremental since point {}", point.base),
       backup_size_text(point.bytes()));
 }
 
@@ -116,7 +116,7 @@ int list_backups(const backup::Folder& folder, bool as_json) {
   }
   print_begun(folder);
   if (folder.latest() == 0) {
-    fmt::print("there is no finished backup\n");
+    fmt::print("there is no completed backup\n");
   }
   return kExitOk;
 }
@@ -145,8 +145,8 @@ std::vector<std::vector<std::string>> verify_points(port::FileSystem& files,
 int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::uint32_t point) {
   std::set<std::uint32_t> numbers = finished_numbers(folder);
   if (numbers.empty() || (point != 0 && !numbers.contains(point))) {
-    complain(point == 0 ? "the folder has no finished backup"
-                        : fmt::format("there is no point {}", point));
+    complain(point == 0 ? "the directory has no completed backup"
+                        : fmt::format("restore point {} does not exist", point));
     return point == 0 ? kExitFailed : kExitUsage;
   }
   std::vector<backup::Manifest> points;
@@ -172,11 +172,11 @@ int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::u
     std::string trouble = chain.has_value() ? "" : chain.error().context;
     for (std::size_t i = 0; chain.has_value() && i < chain->size(); ++i) {
       if (broken.contains((*chain)[i].number)) {
-        trouble = fmt::format("it needs the files of point {}", (*chain)[i].number);
+        trouble = fmt::format("it depends on the files of point {}", (*chain)[i].number);
       }
     }
     is_all_whole = is_all_whole && trouble.empty();
-    fmt::print("point {} is {}\n", number, trouble.empty() ? "whole" : "not whole: " + trouble);
+    fmt::print("point {} is {}\n", number, trouble.empty() ? "intact" : "damaged: " + trouble);
   }
   print_begun(folder);
   return is_all_whole ? kExitOk : kExitFailed;

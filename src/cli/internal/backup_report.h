@@ -15,7 +15,7 @@ namespace ostraka::cli {
 
 // "812 bytes", "1.3 MB".
 [[nodiscard]] std::string backup_size_text(std::uint64_t bytes);
-// "point 3 of 2026-03-01T14:30:05.250Z: the changes since point 2, 1.3 MB".
+// "point 3 at 2026-03-01T14:30:05.250Z: incremental since point 2, 1.3 MB".
 [[nodiscard]] std::string describe_point(const backup::Manifest& point);
 // Says nothing when no member was absent.
 void warn_of_absent(const backup::Part& part);

@@ -18,18 +18,19 @@ constexpr std::chrono::milliseconds kMoveLook{100};
 constexpr int kMoveLooksInVain = 300;
 
 constexpr const char* kCutChanges =
-    "Clients go on, and wait for a moment when the copy is whole. From then on:\n"
-    "  commands with keys in several shards are transactions, and slower;\n"
-    "  pipelined commands keep their order only where they have a key in common;\n"
-    "  SWAPDB with this database copies its keys, and is refused when they are many;\n"
-    "  `redis-cli --rdb` is refused (`ostraka export` works).\n";
+    "Clients keep running and pause briefly at the cutover. After the cutover:\n"
+    "  cross-shard commands run as transactions and are slower;\n"
+    "  pipelined commands keep their order only if they share a key;\n"
+    "  SWAPDB with this database copies its keys, and is rejected if there are many;\n"
+    "  `redis-cli --rdb` is rejected (use `ostraka export`).\n";
 constexpr const char* kWholeChanges =
-    "Clients go on, and wait for a moment when the copy is whole. Every node needs room for all of "
-    "it.\n";
+    "Clients keep running and pause briefly at the cutover. Every node needs space for the whole "
+    "database.\n";
 constexpr const char* kSwitchChanges =
-    "At the switch WATCH and open transactions fail once, tracked copies are called stale, and "
-    "SCAN\nbegins again if either side is cut by slots. This tool may be stopped: the move goes "
-    "on.\n";
+    "At the cutover, WATCH and interactive transactions fail once, client-side caches are "
+    "invalidated,\n"
+    "and SCAN restarts if either layout is sharded by slots. Resharding continues if you stop this "
+    "command.\n";
 
 Answer look_at(const AdminEndpoint& endpoint, const std::string& name) {
   return ask_quietly(
@@ -56,14 +57,14 @@ int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string&
     if (vain == 0) {
       keyspace = std::move(answer.json);
     } else if (vain > kMoveLooksInVain || answer.code == kExitFailed) {
-      complain(fmt::format("{}; the move goes on: see 'ostraka keyspace show {}'", answer.complaint,
-                           number));
+      complain(fmt::format("{}; resharding continues: see 'ostraka keyspace show {}'",
+                           answer.complaint, number));
       return kExitUnknown;
     }
   }
   fmt::print("{}\n", endpoint.json ? keyspace.dump() : database_line(keyspace));
   if (cell(keyspace, "partition") != wanted) {
-    complain("somebody has taken the order back");
+    complain("the resharding was cancelled by another request");
     return kExitFailed;
   }
   return kExitOk;
@@ -84,9 +85,9 @@ std::string move_text(const Json& keyspace) {
 
 std::string database_line(const Json& keyspace) {
   return cell(keyspace, "partition") == "whole"
-             ? fmt::format("database {} is whole: it lies on every node",
+             ? fmt::format("database {} is unsharded: every node has a replica",
                            cell(keyspace, "database"))
-             : fmt::format("database {} is cut by {}: it is the keyspace '{}'",
+             : fmt::format("database {} is sharded by {} as keyspace '{}'",
                            cell(keyspace, "database"), cell(keyspace, "partition"),
                            cell(keyspace, "name"));
 }

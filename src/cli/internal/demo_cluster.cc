@@ -192,7 +192,7 @@ base::Status DemoCluster::start(std::size_t index) {
   ::close(output[0]);
   if (!ready) {
     return base::fail(base::ErrorCode::io_error,
-                      node.name + " did not start; its messages are in " + log);
+                      node.name + " did not start; see its log in " + log);
   }
   return {};
 }

@@ -227,7 +227,7 @@ CheckResult check_node(const DemoNode& node, std::uint32_t records, std::uint32_
   if (own_copy) {
     const base::Result<client::Reply> reply = client->call({"READONLY"});
     if (!reply.has_value() || !reply->is_ok()) {
-      result.problem = "READONLY was refused";
+      result.problem = "READONLY was rejected";
       return result;
     }
   }

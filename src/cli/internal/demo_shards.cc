@@ -39,7 +39,7 @@ void show(const DemoNode& node, const Say& say) {
   for (const Json& row : rows(node, "nodes")) {
     const auto copies = row.value("copies", std::size_t{0});
     const auto leads = std::min(row.value("leads", std::size_t{0}), copies);
-    say(fmt::format("  {:<4} {}{:<{}} leads {}, has a copy of {}", row.value("name", ""),
+    say(fmt::format("  {:<4} {}{:<{}} leader of {}, follower of {}", row.value("name", ""),
                     std::string(leads, '#'), std::string(copies - leads, '-'), 14 - leads, leads,
                     copies - leads));
   }
@@ -96,35 +96,36 @@ bool is_whole_without(const DemoNode& node, const std::string& lost) {
 
 bool tell_of_shards(DemoCluster& cluster, const Say& say) {
   const DemoNode first = cluster.nodes().front();
-  say("5. A keyspace in 12 shards, each on three nodes (# leads, - has a copy)");
+  say("5. Creating a keyspace with 12 shards and 3 replicas each (# leader, - follower)");
   const Json created = ask(first, {.method = "POST",
                                    .path = "/admin/keyspace/create",
                                    .body = R"({"name":"users","database":16,"partition":"slots",)"
                                            R"("shards":12})"});
   const std::uint32_t written = run_records(first, "SET");
   if (!created.is_object() || written == 0) {
-    say("  the keyspace could not be made or written");
+    say("  the keyspace could not be created or written");
     return false;
   }
   show(first, say);
 
-  say("6. A node enters and takes its share");
+  say("6. Adding a node and rebalancing the shards");
   if (const base::Status joined = cluster.join(); !joined.has_value()) {
     say("  " + joined.error().context);
     return false;
   }
   if (!wait_for([&] { return is_even(first, cluster.nodes().size()); })) {
-    say("  the shards were not spread within a minute");
+    say("  the shards were not rebalanced within a minute");
     return false;
   }
   show(first, say);
 
   const std::size_t lost = 1;
   const std::string name = cluster.nodes()[lost].name;
-  say(fmt::format("7. kill -9 {} for good: after three seconds its copies are made good", name));
+  say(fmt::format("7. kill -9 {} permanently: after three seconds its shards are re-replicated",
+                  name));
   cluster.kill(lost);
   if (!wait_for([&] { return is_whole_without(first, name); })) {
-    say("  the lost copies were not made good within a minute");
+    say("  the shards were not re-replicated within a minute");
     return false;
   }
   show(first, say);

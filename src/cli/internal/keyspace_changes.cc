@@ -37,14 +37,15 @@ std::string list_text(const Json& list) {
 void print_loss_window(const Json& window) {
   const std::string unmeasured = list_text(window.value("unmeasured", Json::array()));
   fmt::print(
-      "loss window: {} ms; a write can lose to one that it has not seen and that was made so long "
-      "before it{}\n",
-      number(window, "ms"), unmeasured.empty() ? "" : "; clocks not read lately: " + unmeasured);
+      "loss window: {} ms; a write can be overridden by a concurrent write made up to this much "
+      "earlier{}\n",
+      number(window, "ms"),
+      unmeasured.empty() ? "" : "; no recent clock measurement for: " + unmeasured);
 }
 
 void print_definition(const Json& keyspace) {
-  fmt::print("{}: {}, clients reach it by SELECT {}\n", cell(keyspace, "name"),
-             cell(keyspace, "partition"), cell(keyspace, "database"));
+  fmt::print("{}: {}, clients use SELECT {}\n", cell(keyspace, "name"), cell(keyspace, "partition"),
+             cell(keyspace, "database"));
   if (keyspace.contains("move")) {
     fmt::print("{}\n", move_text(keyspace));
   }
@@ -63,24 +64,24 @@ void print_definition(const Json& keyspace) {
   const bool is_ring = cell(keyspace, "partition") == "ring";
   const std::string spread = list_text(keyspace.value("spread", Json::array()));
   const std::string leaders = cell(keyspace, "prefer_leader");
-  fmt::print("copies of a {}: {}{}{}\n", is_ring ? "key" : "shard", number(keyspace, "replicas"),
-             spread.empty() ? "" : ", each with another " + spread,
-             leaders.empty() || leaders == "-" ? "" : "; led where " + leaders);
+  fmt::print("replicas per {}: {}{}{}\n", is_ring ? "key" : "shard", number(keyspace, "replicas"),
+             spread.empty() ? "" : ", spread by " + spread,
+             leaders.empty() || leaders == "-" ? "" : "; preferred leaders: " + leaders);
   if (is_ring) {
     return;
   }
-  fmt::print("reads after READONLY: {}\n", cell(keyspace, "reads"));
+  fmt::print("read policy after READONLY: {}\n", cell(keyspace, "reads"));
   // Servers that do not report the field keep the order per key.
   fmt::print("pipeline order: {}\n",
              keyspace.contains("pipeline_order") ? cell(keyspace, "pipeline_order") : "per-key");
   const std::uint64_t bytes = number(keyspace, "split_bytes");
   const std::uint64_t operations = number(keyspace, "split_ops");
-  std::string limits = bytes == 0 ? "" : "larger than " + size_text(bytes);
+  std::string limits = bytes == 0 ? "" : "size above " + size_text(bytes);
   if (operations != 0) {
-    limits += fmt::format("{}asked more than {} times a second", limits.empty() ? "" : " or ",
+    limits += fmt::format("{}load above {} operations per second", limits.empty() ? "" : " or ",
                           operations);
   }
-  fmt::print("a shard is cut in two when it is: {}\n", limits.empty() ? "never" : limits);
+  fmt::print("automatic shard split: {}\n", limits.empty() ? "never" : limits);
 }
 
 void print_troubles(const Json& keyspace) {
@@ -95,7 +96,7 @@ void print_troubles(const Json& keyspace) {
   for (const Json& lack : keyspace.value("shortcomings", Json::array())) {
     text += (lack.is_string() ? lack.get<std::string>() : lack.dump()) + "\n";
   }
-  fmt::print("{}", text.empty() ? "nothing is wrong\n" : text);
+  fmt::print("{}", text.empty() ? "no problems found\n" : text);
 }
 
 }  // namespace
@@ -117,16 +118,17 @@ Json keys_to_json(const std::vector<std::string>& keys) {
 void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order) {
   app.add_option("--pipeline-order", order,
                  "connection: pipelined writes become visible in the order sent; per-key: only "
-                 "those that share a key, which is faster (connection)")
+                 "writes to the same key do, which is faster (default: connection)")
       ->check(CLI::IsMember({"connection", "per-key"}));
 }
 
 void KeyspaceChanges::declare(CLI::App& keyspace) {
   show_ = keyspace.add_subcommand("show",
-                                  "Show one: what it promises, shards, size, load, what is wrong");
-  alter_ = keyspace.add_subcommand("alter", "Change one while it serves");
+                                  "Show a keyspace's guarantees, shards, size, load and problems");
+  alter_ = keyspace.add_subcommand("alter", "Change a keyspace online");
   for (CLI::App* each : {show_, alter_}) {
-    each->add_option("name,--name", name_, "Its name; of databases 0 to 15 also the number")
+    each->add_option("name,--name", name_,
+                     "Keyspace name, or the number of a database from 0 to 15")
         ->required();
     endpoint_.declare(*each);
   }
@@ -135,42 +137,47 @@ void KeyspaceChanges::declare(CLI::App& keyspace) {
 }
 
 void KeyspaceChanges::declare_alter() {
-  alter_->add_option("--replicas", replicas_, "Copies of each key: with consensus 1, 3 or 5");
-  alter_->add_option("--spread", spread_,
-                     "Labels that differ between copies, as zone,host; '' for none");
+  alter_->add_option("--replicas", replicas_, "Replication factor: 1, 3 or 5 with consensus");
+  alter_->add_option(
+      "--spread", spread_,
+      "Labels whose values must differ between replicas, such as zone,host; '' for none");
   alter_->add_option("--prefer-leader", prefer_leader_,
-                     "LABEL=VALUE of nodes that lead; '' for any");
+                     "Prefer leaders on nodes with this LABEL=VALUE; '' for no preference");
   alter_
       ->add_option("--split-bytes", split_bytes_,
-                   "A shard that is larger is cut in two, as 256MB; 0 = never")
+                   "Split a shard above this size, such as 256MB; 0 = never")
       ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
   alter_->add_option("--split-ops", split_ops_,
-                     "Or one that gets more reads and writes a second; 0 = never");
+                     "Split a shard above this many operations per second; 0 = never");
   declare_history(*alter_, history_ms_);
   declare_commit_wait(*alter_, commit_wait_ms_);
-  alter_->add_option("--reads", reads_, kReadsHelp);
+  alter_->add_option("--read-policy,--reads", reads_, kReadsHelp);
   declare_pipeline_order(*alter_, pipeline_order_);
   CLI::Option* const partition = alter_->add_option(
       "--partition", partition_,
-      "Of databases 0 to 15: range or slots cuts one into shards, whole puts it back");
-  alter_->add_option("--as", new_name_, "When it is cut: the name of its keyspace (db0 … db15)")
+      "Reshard a database from 0 to 15: range or slots shards it, whole makes it unsharded again");
+  alter_
+      ->add_option("--as", new_name_, "Keyspace name of the sharded database (default: db0 … db15)")
       ->needs(partition);
-  alter_->add_option("--shards", shards_, "When it is cut by slots: how many (two for each node)");
-  alter_->add_option("--split-at", split_at_, "When it is cut by range: at which keys at first")
+  alter_->add_option("--shards", shards_,
+                     "Initial number of shards with --partition slots (default: two per node)");
+  alter_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
       ->delimiter(',');
-  alter_->add_flag("--no-wait", no_wait_, "Give the order to move, and do not follow it")
+  alter_->add_flag("--no-wait", no_wait_, "Start resharding and return without waiting")
       ->needs(partition);
-  alter_->add_option("--db", database_, "Cannot change while the keyspace is there");
+  alter_->add_option("--db", database_,
+                     "The database number of an existing keyspace cannot be changed");
   replication_.declare(*alter_, "");  // for the server to say why they stay
   alter_->footer(
-      "What is not named stays. Copies are added and removed a few at a time, while it serves.\n"
-      "Databases 0 to 15 have one history for all: ostraka keyspace alter 0 --history 1h\n"
-      "A database that is cut or put back is copied while it serves; its clients wait for a "
-      "moment\n"
-      "at the end. Until then the --partition that it had takes the order back.\n"
-      "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
-      "Examples:\n  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
-      "  ostraka keyspace alter 0 --partition range\n  ostraka keyspace alter 0 --partition whole");
+      "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
+      "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"
+      "Resharding copies the database online; clients pause briefly at the cutover. To cancel\n"
+      "before the cutover, set --partition back to its previous value.\n"
+      "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
+      "Examples:\n"
+      "  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
+      "  ostraka keyspace alter 0 --partition range\n"
+      "  ostraka keyspace alter 0 --partition whole");
 }
 
 int KeyspaceChanges::run() {
@@ -204,7 +211,7 @@ int KeyspaceChanges::run() {
     print_troubles(answer);
     return code;
   }
-  fmt::print("{} {}, {}, {} reads and writes a second\n\n", shards.size(),
+  fmt::print("{} {}, {}, {} operations per second\n\n", shards.size(),
              shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),
              number(answer, "operations"));
   if (!shards.empty() && shards.front().contains("backups")) {

@@ -15,8 +15,9 @@
 namespace ostraka::cli {
 
 inline constexpr const char* kReadsHelp =
-    "Which copy answers after READONLY: near (that of the node asked, else the leader's), "
-    "round-robin, weighted, random, least-connections, weighted-least-connections, source, latency";
+    "Policy that selects the replica for reads after READONLY: near (the local replica, otherwise "
+    "the leader), round-robin, weighted, random, least-connections, weighted-least-connections, "
+    "source, latency";
 
 // A JSON string if the key is UTF-8, else the list of its bytes: a string would lose them.
 [[nodiscard]] nlohmann::ordered_json key_to_json(const std::string& key);

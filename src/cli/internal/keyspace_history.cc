@@ -17,8 +17,8 @@ CLI::Validator span_or_off(std::int64_t longest_ms, const char* examples) {
     const std::optional<base::Duration> span =
         text == "0" || text == "off" ? base::Duration() : codec::parse_span(text);
     if (!span.has_value() || *span > longest) {
-      return fmt::format("{} is neither off nor a time of at most {}, as {}", text,
-                         codec::span_text(longest), examples);
+      return fmt::format("{} is invalid: expected off or a duration of at most {}, such as {}",
+                         text, codec::span_text(longest), examples);
     }
     text = std::to_string(span->as_milliseconds());
     return std::string();
@@ -36,15 +36,15 @@ std::optional<std::int64_t> ms_in(const nlohmann::ordered_json& keyspace, const 
 
 void declare_history(CLI::App& app, std::optional<std::uint64_t>& history_ms) {
   app.add_option("--history", history_ms,
-                 "For how long former values are kept, for reads at a time: 10m, 1h, 7d, or off")
+                 "Retention period of old MVCC versions, for historical reads: 10m, 1h, 7d, or off")
       ->type_name("TIME")
       ->transform(span_or_off(codec::kPastMsMax, "90s, 10m, 1h or 7d"));
 }
 
 void declare_commit_wait(CLI::App& app, std::optional<std::uint64_t>& wait_ms) {
   app.add_option("--commit-wait", wait_ms,
-                 "Writes and transactions wait so long, and snapshots have them in their real "
-                 "order: 2ms more than the nodes' clocks differ, or off")
+                 "Delay commits by this duration so that snapshots reflect real-time order: the "
+                 "maximum clock skew plus 2ms, or off")
       ->type_name("TIME")
       ->transform(span_or_off(model::kCommitWaitMsMax, "5ms"));
 }
@@ -58,12 +58,12 @@ std::string history_cell(const nlohmann::ordered_json& keyspace) {
 void print_history(const nlohmann::ordered_json& keyspace) {
   std::string text = history_cell(keyspace);
   if (cell(keyspace, "partition") == "whole") {
-    text += ", for all of databases 0 to 15 that are not cut";
+    text += ", shared by all unsharded databases 0 to 15";
   }
   if (const auto since = ms_in(keyspace, "history_since_ms")) {
-    text += "; can be read from " + codec::time_text(base::WallTime::from_milliseconds(*since));
+    text += "; readable from " + codec::time_text(base::WallTime::from_milliseconds(*since));
   } else if (keyspace.value("history_in_force", nlohmann::ordered_json()) == false) {
-    text += fmt::format("; not yet in force in all shards, see 'ostraka keyspace show {}'",
+    text += fmt::format("; not yet active on all shards, see 'ostraka keyspace show {}'",
                         cell(keyspace, "name"));
   }
   fmt::print("history: {}\n", text);
@@ -72,8 +72,8 @@ void print_history(const nlohmann::ordered_json& keyspace) {
 void print_commit_wait(const nlohmann::ordered_json& keyspace) {
   if (const std::int64_t ms = ms_in(keyspace, "commit_wait_ms").value_or(0); ms > 0) {
     fmt::print(
-        "commit wait: {}ms; snapshots have writes in their real order while that is 2ms "
-        "more than clocks differ\n",
+        "commit wait: {}ms; snapshots reflect real-time order while this exceeds the clock skew by "
+        "2ms\n",
         ms);
   }
 }

@@ -10,7 +10,7 @@ namespace {
 void add_secret(CLI::App& app, const char* flag, const std::string& variable,
                 const std::string& what, std::string& password) {
   app.add_option(std::string("--") + flag, password,
-                 what + " (or " + variable + "); other users can see it in the list of processes")
+                 what + " (or " + variable + "); visible to other users in the process list")
       ->envname(variable);
   // Declared behind it, so that its callback has the last word.
   app.add_option_function<std::string>(
@@ -27,13 +27,13 @@ void add_secret(CLI::App& app, const char* flag, const std::string& variable,
           std::fputs(("ostraka: warning: " + warning + "\n").c_str(), stderr);
         }
       },
-      "File whose one line is the password");
+      "File that contains the password on a single line");
 }
 
 }  // namespace
 
 void add_password_flags(CLI::App& app, std::string& password) {
-  add_secret(app, "password", "OSTRAKA_PASSWORD", "Password of the cluster", password);
+  add_secret(app, "password", "OSTRAKA_PASSWORD", "Cluster password", password);
 }
 
 void add_http_password_flags(CLI::App& app, std::string& password) {
@@ -42,7 +42,8 @@ void add_http_password_flags(CLI::App& app, std::string& password) {
 }
 
 void add_user_flag(CLI::App& app, std::string& user) {
-  app.add_option("--user", user, "ACL user at the Redis port (or OSTRAKA_USER); HTTP has no users")
+  app.add_option("--user", user,
+                 "ACL user for the Redis port (or OSTRAKA_USER); the HTTP port has no users")
       ->envname("OSTRAKA_USER");
 }
 

@@ -19,15 +19,15 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
   }
   std::string text = fmt::format("shards: {}", number("shards"));
   for (const auto& [key, meaning] : {std::pair{"without_leader", "without leader"},
-                                     {"under_replicated", "with too few copies"},
-                                     {"short_of_backups", "alone or short of backups"},
-                                     {"copying", "being copied"}}) {
+                                     {"under_replicated", "under-replicated"},
+                                     {"short_of_backups", "with too few in-sync backups"},
+                                     {"copying", "adding replicas"}}) {
     if (number(key) != 0) {
       text += fmt::format(", {} {}", number(key), meaning);
     }
   }
   if (const auto uneven = answer.find("uneven_percent"); uneven != answer.end()) {
-    text += fmt::format("\nfurthest from even: copies {} %, leaders {} %, load {} %",
+    text += fmt::format("\nmaximum imbalance: replicas {} %, leaders {} %, load {} %",
                         cell(*uneven, "copies"), cell(*uneven, "leaders"), cell(*uneven, "load"));
   }
   for (const auto& lack : answer.value("shortcomings", nlohmann::ordered_json::array())) {
@@ -38,12 +38,12 @@ std::string placement_summary(const nlohmann::ordered_json& answer) {
 
 std::string why_copies_stay(const nlohmann::ordered_json& node) {
   return fmt::format(
-      "no other node is free for the copies of {0}: {1}; 'ostraka node undrain {0}' takes the "
-      "order back",
+      "no other node can take the replicas of {0}: {1}; run 'ostraka node undrain {0}' to cancel "
+      "the drain",
       cell(node, "name"),
       node.contains("no_room")
-          ? cell(node, "no_room") + "; they leave when a node has room or one joins"
-          : "they leave when one joins");
+          ? cell(node, "no_room") + "; they will move when a node has space or a new node joins"
+          : "they will move when a new node joins");
 }
 
 std::string risk_of_removal(const nlohmann::ordered_json& answer, const std::string& name) {
@@ -53,7 +53,7 @@ std::string risk_of_removal(const nlohmann::ordered_json& answer, const std::str
   for (const auto& node : flat(answer.value("nodes", nlohmann::ordered_json::array()))) {
     if (cell(node, "name") == name && node.contains("may_hold_only_copy")) {
       return fmt::format(
-          "{} does not answer, and may hold the only copy of some writes to leaderless keyspaces "
+          "{} is unreachable and may hold the only replica of some writes to leaderless keyspaces "
           "({})",
           name, cell(node, "may_hold_only_copy"));
     }

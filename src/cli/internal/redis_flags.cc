@@ -29,7 +29,7 @@ base::Result<client::RedisClient> reach(const client::RedisServer& server) {
   }
   if (alive.is_error() && alive.text.starts_with("NOAUTH")) {
     return base::fail(base::ErrorCode::unauthenticated,
-                      alive.text + " Give --password-file, and --user for an ACL user");
+                      alive.text + " Use --password-file, and --user for an ACL user");
   }
   return client;
 }
@@ -37,9 +37,9 @@ base::Result<client::RedisClient> reach(const client::RedisServer& server) {
 }  // namespace
 
 void RedisFlags::declare(CLI::App& app) {
-  app.add_option(
-         "--endpoint", endpoints_,
-         "Redis address or URL of any node, or a list (or OSTRAKA_ENDPOINT; 127.0.0.1:6379)")
+  app.add_option("--endpoint", endpoints_,
+                 "Redis address or URL of any node, or a comma-separated list (default: "
+                 "OSTRAKA_ENDPOINT or 127.0.0.1:6379)")
       ->envname("OSTRAKA_ENDPOINT");
   add_user_flag(app, user_);
   add_password_flags(app, password_);

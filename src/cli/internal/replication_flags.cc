@@ -12,7 +12,7 @@ namespace {
 std::string alone_after_to_ms(std::string& text) {
   const std::optional<base::Duration> span = codec::parse_span(text);
   if (!span.has_value()) {
-    return fmt::format("{} is no time, as 500ms, 2s or 1m", text);
+    return fmt::format("{} is not a duration such as 500ms, 2s or 1m", text);
   }
   text = std::to_string(span->as_milliseconds());
   return {};
@@ -22,27 +22,32 @@ std::string alone_after_to_ms(std::string& text) {
 
 void ReplicationFlags::declare(CLI::App& app, const std::string& heading) {
   app.add_option("--replication", kind_,
-                 "consensus (default): a majority agrees; primary-backup: an appointed primary; "
-                 "chain: written at the head, answered by the tail; leaderless: quorums on a ring")
+                 "consensus (default): majority quorum; primary-backup: one primary with backups; "
+                 "chain: writes enter at the head and are acknowledged by the tail; leaderless: "
+                 "read and write quorums on a hash ring")
       ->group(heading);
   app.add_option("--mode", mode_,
-                 "Primary-backup: a write waits for backups always (protection, the default), "
-                 "while they answer (availability), or never (performance)")
+                 "Primary-backup: writes wait for backups always (protection, the default), while "
+                 "the backups respond (availability), or never (performance)")
       ->group(heading);
-  app.add_option("--sync", synchronous_, "Primary-backup: for how many backups (0 = all)")
+  app.add_option("--sync-backups,--sync", synchronous_,
+                 "Primary-backup: number of synchronous backups; 0 = all")
       ->group(heading);
-  app.add_option("--alone-after", alone_after_ms_,
-                 "Mode availability: for how long, before the primary goes on alone (1s)")
+  app.add_option("--sync-timeout,--alone-after", alone_after_ms_,
+                 "Availability mode: how long the primary waits for backups before it continues "
+                 "alone (default: 1s)")
       ->type_name("TIME")
       ->transform(CLI::Validator(alone_after_to_ms, ""))
       ->group(heading);
-  app.add_option("--read", read_quorum_, "Leaderless: copies that a read waits for (a majority)")
+  app.add_option("--read-quorum,--read", read_quorum_,
+                 "Leaderless: read quorum (default: a majority)")
       ->group(heading);
-  app.add_option("--write", write_quorum_, "Leaderless: copies that a write waits for (a majority)")
+  app.add_option("--write-quorum,--write", write_quorum_,
+                 "Leaderless: write quorum (default: a majority)")
       ->group(heading);
   app.add_option("--conflict", conflict_,
-                 "Leaderless: of concurrent writes all are kept (siblings, the default) or one "
-                 "(last-writer-wins)")
+                 "Leaderless: conflict resolution for concurrent writes: siblings (keep all, the "
+                 "default) or last-writer-wins")
       ->group(heading);
 }
 
@@ -78,13 +83,13 @@ void print_promises(const nlohmann::ordered_json& keyspace) {
   if (promises == keyspace.end()) {
     return;
   }
-  fmt::print("  a write is answered when: {}\n", cell(*promises, "write"));
-  fmt::print("  a read returns: {}\n", cell(*promises, "read"));
+  fmt::print("  write acknowledged when: {}\n", cell(*promises, "write"));
+  fmt::print("  reads return: {}\n", cell(*promises, "read"));
   if (promises->contains("session")) {
-    fmt::print("  a session reads: {}\n", cell(*promises, "session"));
+    fmt::print("  session reads: {}\n", cell(*promises, "session"));
   }
-  fmt::print("  lost when a node dies: {}\n", cell(*promises, "loss"));
-  fmt::print("  without service then: {}\n", cell(*promises, "outage"));
+  fmt::print("  data loss on node failure: {}\n", cell(*promises, "loss"));
+  fmt::print("  downtime on node failure: {}\n", cell(*promises, "outage"));
 }
 
 }  // namespace ostraka::cli

@@ -98,7 +98,7 @@ class Restore {
             base::ErrorCode::already_exists,
             fmt::format(
                 "the cluster is not empty: database {} has keys{}", database,
-                note.text.empty() ? "" : ", perhaps of another restore that was broken off"));
+                note.text.empty() ? "" : ", possibly from a different interrupted restore"));
       }
       with_keys_.insert(database);
     }
@@ -135,7 +135,7 @@ class Restore {
 
   base::Status write() {
     if (!with_keys_.empty()) {
-      complain("going on with the restore that was broken off");
+      complain("resuming the interrupted restore");
     }
     // `status` shows the note. This one names no position, so it lets no later run skip a key.
     if (!has_note_) {
@@ -154,13 +154,13 @@ class Restore {
     OSTRAKA_TRY(keyspaces_.set_history_and_waits(plan_, home_history_ms()));
     if (refusals_.count() > 0) {
       return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("the cluster refused {} writes", refusals_.count()));
+                        fmt::format("the cluster rejected {} writes", refusals_.count()));
     }
     OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", ""}));
     progress_.end();
-    fmt::print(
-        "restored point {} as of {}: {} keys, expired since: {}, libraries of functions: {}\n",
-        point().number, backup::text_of_moment(moment_), keys_ - expired_, expired_, libraries_);
+    fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
+               point().number, backup::text_of_moment(moment_), keys_ - expired_, expired_,
+               libraries_);
     return {};
   }
 
@@ -237,8 +237,9 @@ class Restore {
     // Reading the files, and the databases in front of it, may have taken long.
     OSTRAKA_ASSIGN(const bool is_used, has_keys(loading.database));
     if (is_used && !with_keys_.contains(loading.database)) {
-      return base::fail(base::ErrorCode::already_exists,
-                        fmt::format("database {} has got keys meanwhile", loading.database));
+      return base::fail(
+          base::ErrorCode::already_exists,
+          fmt::format("database {} received keys during the restore", loading.database));
     }
     const backup::Part* const part =
         restored.keyspace.has_value() ? point().find(restored.keyspace->id) : nullptr;
@@ -270,8 +271,8 @@ class Restore {
 
   void show(const Loading& loading) {
     if (progress_.is_due()) {
-      progress_.show(fmt::format("database {}: {} keys, {} in all", loading.database, loading.keys,
-                                 keys_ + loading.keys));
+      progress_.show(fmt::format("database {}: {} keys, {} in total", loading.database,
+                                 loading.keys, keys_ + loading.keys));
     }
   }
 
@@ -309,7 +310,7 @@ class Restore {
       std::optional<codec::GatheredKey> key = codec::decode_gathered_key(rows->value());
       if (!key.has_value() || rows->key().size() < codec::kRingHashBytes) {
         return base::fail(base::ErrorCode::format_unknown,
-                          backup::name_of(part.keyspace) + " needs a later program");
+                          backup::name_of(part.keyspace) + " requires a newer release");
       }
       if (!keeps_siblings && key->values.size() > 1) {
         key->values.erase(key->values.begin(), key->values.end() - 1);
@@ -326,8 +327,8 @@ class Restore {
     if (thinned > 0) {
       progress_.end();
       complain(
-          fmt::format("warning: database {} keeps no siblings here; keys that had some, and "
-                      "have only what GET gave: {}",
+          fmt::format("warning: database {} does not keep siblings in this cluster; keys reduced "
+                      "to the value that GET returned: {}",
                       loading.database, thinned));
     }
     return rows->status();
@@ -379,8 +380,8 @@ class Restore {
 int refuse_restore(const base::Error& error, int code_of_wrong_input) {
   if (error.code == base::ErrorCode::corruption) {
     complain(
-        fmt::format("{}; nothing was written. 'ostraka backup verify' tells which points are "
-                    "whole, --point takes one",
+        fmt::format("{}; nothing was written. Run 'ostraka backup verify' to find an intact "
+                    "restore point, and select it with --point",
                     error.context));
     return kExitFailed;
   }
@@ -419,7 +420,7 @@ int restore_backup(port::FileSystem& files, const backup::Folder& folder, Backup
     return kExitOk;
   }
   progress.end();
-  complain(fmt::format("{}; the restore is not finished: the same command goes on with it",
+  complain(fmt::format("{}; the restore is incomplete: run the same command to resume it",
                        written.error().context));
   return written.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
                                                                      : kExitFailed;

@@ -99,10 +99,10 @@ std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::si
     return fmt::format("--replication primary-backup --replicas {} --mode availability",
                        keyspace.replicas);
   }
-  return fmt::format("--replication leaderless --replicas {} --read {} --write {} --conflict {}",
-                     keyspace.replicas, std::min<std::size_t>(rules.read_quorum, nodes),
-                     std::min<std::size_t>(rules.write_quorum, nodes),
-                     model::name_of(rules.conflicts));
+  return fmt::format(
+      "--replication leaderless --replicas {} --read-quorum {} --write-quorum {} --conflict {}",
+      keyspace.replicas, std::min<std::size_t>(rules.read_quorum, nodes),
+      std::min<std::size_t>(rules.write_quorum, nodes), model::name_of(rules.conflicts));
 }
 
 }  // namespace
@@ -167,8 +167,8 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
     const model::KeyspaceRecord was = restored.keyspace.value_or(model::KeyspaceRecord());
     if (is_there && backup::is_leaderless(*at) && !backup::is_leaderless(was)) {
       return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("{} is leaderless, and cannot take what the backup has under "
-                                    "this number: drop it",
+                        fmt::format("{} is leaderless and cannot hold the data that the backup has "
+                                    "for this database number: drop it",
                                     backup::name_of(*at)));
     }
     if (!is_there && restored.keyspace.has_value()) {
@@ -184,8 +184,8 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
   }
   if (http_.address.empty()) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "keyspaces and their history are set up over HTTP: give --http with the HTTP "
-                      "address of a node of the same cluster");
+                      "keyspaces and their history retention are configured over HTTP: set --http "
+                      "to the HTTP address of a node in the same cluster");
   }
   OSTRAKA_ASSIGN(const auto listed, ask("keyspaces", nullptr));
   // An address that is left over from another cluster is the likely mistake.
@@ -194,8 +194,8 @@ base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
     if (cell(keyspace, "partition") != "whole" &&
         std::ranges::find(there, name, &model::KeyspaceRecord::name) == there.end()) {
       return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("--http {} is of another cluster than --endpoint: only there "
-                                    "is a keyspace '{}'",
+                        fmt::format("--http {} belongs to a different cluster than --endpoint: "
+                                    "only that cluster has a keyspace '{}'",
                                     http_.address, name));
     }
   }
@@ -220,8 +220,9 @@ base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& ke
   }
   return base::fail(
       base::ErrorCode::invalid_argument,
-      fmt::format("{} waits for {} copies, and this cluster has room for {}: add nodes, or make "
-                  "it with less first:\n  ostraka keyspace create {} --db {} {} --endpoint {}",
+      fmt::format("{} requires {} replicas, but this cluster can place only {}: add nodes, or "
+                  "first create it with weaker settings:\n"
+                  "  ostraka keyspace create {} --db {} {} --endpoint {}",
                   backup::name_of(keyspace), needed, nodes, keyspace.name, keyspace.database,
                   flags_for_fewer_nodes(keyspace, nodes), http_.address));
 }
@@ -257,13 +258,13 @@ base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
     if (there.has_value() && backup::has_the_keys(*there)) {
       return {};
     }
-    std::string problem = backup::name_of(*restored.keyspace) + " does not serve yet";
+    std::string problem = backup::name_of(*restored.keyspace) + " is not available yet";
     if (!there.has_value() && !is_ordered) {
       const auto made = order(is_cut ? "keyspace/alter" : "keyspace/create", restored);
       if (!made.has_value() && made.error().code != base::ErrorCode::busy) {
         return base::fail(made.error().code,
-                          fmt::format("{} cannot be made: {}", backup::name_of(*restored.keyspace),
-                                      made.error().context));
+                          fmt::format("{} cannot be created: {}",
+                                      backup::name_of(*restored.keyspace), made.error().context));
       }
       is_ordered = made.has_value();
       if (is_ordered) {
@@ -272,8 +273,8 @@ base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
       problem = made.error().context;
     } else if (!there.has_value()) {
       return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("--http {} is of another cluster than --endpoint: {} was made "
-                                    "there, and is empty",
+                        fmt::format("--http {} belongs to a different cluster than --endpoint: {} "
+                                    "was created there and is empty",
                                     http_.address, backup::name_of(*restored.keyspace)));
     }
     OSTRAKA_TRY(client_.wait(since, problem));

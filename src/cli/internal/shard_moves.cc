@@ -28,15 +28,15 @@ std::string progress_of(const Json& answer) {
     constexpr std::uint64_t kUsualSeconds = 2;
     return answer.value("seconds", std::uint64_t{0}) < kUsualSeconds
                ? std::string()
-               : "waits for its turn: each node gets two copies at a time";
+               : "queued: each node receives at most two replicas at a time";
   }
   if (state == "copying") {
     const auto bytes = answer.value("bytes", std::uint64_t{0});
-    return fmt::format("{} is being sent its copy ({:.1f} MB)", to,
+    return fmt::format("{} is receiving its replica ({:.1f} MB)", to,
                        static_cast<double>(bytes) / 1e6);
   }
   if (state == "voting") {
-    return fmt::format("{} has caught up and takes the place of {}", to, cell(answer, "from"));
+    return fmt::format("{} has caught up and is replacing {}", to, cell(answer, "from"));
   }
   return state;
 }
@@ -50,39 +50,40 @@ bool passes_with_a_transfer(std::string_view error) {
 }  // namespace
 
 void ShardMoves::declare(CLI::App& shard) {
-  move_ = shard.add_subcommand("move", "Move a copy from one node to another while it serves");
-  transfer_ = shard.add_subcommand("transfer", "Let another node lead that has a copy");
-  unpin_ = shard.add_subcommand("unpin", "Let the cluster place a pinned shard again");
+  move_ = shard.add_subcommand("move", "Move a replica to another node online");
+  transfer_ = shard.add_subcommand("transfer", "Transfer a shard's leadership to another replica");
+  unpin_ = shard.add_subcommand("unpin", "Return a pinned shard to automatic placement");
   for (CLI::App* each : {move_, transfer_, unpin_}) {
-    each->add_option("shard,--shard", shard_, "Its number")->required();
+    each->add_option("shard,--shard", shard_, "Shard ID")->required();
   }
-  move_->add_option("--from", from_, "Node that has a copy and gives it up")->required();
+  move_->add_option("--from", from_, "Node that currently holds the replica")->required();
   for (CLI::App* each : {move_, transfer_}) {
-    each->add_option("--to", to_, each == move_ ? "Node that has none and gets it" : "Node")
+    each->add_option("--to", to_, each == move_ ? "Node that receives the replica" : "New leader")
         ->required();
     each->add_flag("--pin", pin_,
-                   "Its copies and its leader stay until 'ostraka shard unpin', not for an hour");
+                   "Keep the replicas and the leader in place until 'ostraka shard unpin' instead "
+                   "of for one hour");
   }
-  move_->add_flag("--force", force_,
-                  "Also to a node that shares its host, or another label that keeps copies apart, "
-                  "with another copy");
+  move_->add_flag(
+      "--force", force_,
+      "Allow a target that shares its host, or another spread label, with another replica");
   move_->add_flag("--no-wait", no_wait_,
-                  "Only give the order; 'ostraka shard list' shows the rest");
+                  "Start the move and return; 'ostraka shard list' shows the progress");
   for (CLI::App* each : {move_, transfer_, unpin_}) {
     endpoint_.declare(*each);
   }
   move_->footer(
-      "The old copy goes when the new one has caught up and votes. When this command is stopped "
-      "the\nmove goes on. The cluster leaves the copies where they are for an hour, unless a node "
-      "is "
-      "lost\nor drained.\n"
-      "Exit codes: 0 done, 1 refused or failed, 3 no server or leader, 4 unknown.\n"
+      "The old replica is removed once the new replica has caught up and is a voter. The move\n"
+      "continues if you stop this command. The shard is not rebalanced for one hour, unless a "
+      "node\n"
+      "is lost or drained.\n"
+      "Exit codes: 0 success, 1 rejected or failed, 3 no server or leader, 4 outcome unknown.\n"
       "Example: ostraka shard move 7 --from n1 --to n4");
   transfer_->footer(
-      "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
+      "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
       "Example: ostraka shard transfer 7 --to n2");
   unpin_->footer(
-      "Exit codes: 0 done, 1 refused, 3 no server or leader, 4 unknown.\n"
+      "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
       "Example: ostraka shard unpin 7");
 }
 
@@ -110,7 +111,9 @@ int ShardMoves::unpin() {
 bool ShardMoves::misses_pin(const Json& answer) const {
   const bool misses = pin_ && cell(answer, "pin") != "yes";
   if (misses) {
-    complain("the order is taken, but without a pin: upgrade the leader of databases 0 to 15");
+    complain(
+        "the request was accepted, but the shard is not pinned: upgrade the leader of the meta "
+        "shard (databases 0 to 15)");
   }
   return misses;
 }
@@ -143,7 +146,8 @@ int ShardMoves::transfer() {
     return kExitFailed;
   }
   const Json done{{"shard", shard_}, {"leader", to_}};
-  fmt::print("{}\n", endpoint_.json ? done.dump() : fmt::format("shard {}: {} leads", shard_, to_));
+  fmt::print("{}\n",
+             endpoint_.json ? done.dump() : fmt::format("shard {}: the leader is {}", shard_, to_));
   return kExitOk;
 }
 
@@ -160,8 +164,8 @@ int ShardMoves::move() {
   }
   if (no_wait_) {
     fmt::print("{}\n", endpoint_.json ? answer.dump()
-                                      : fmt::format("shard {}: its copy on {} goes to {}", shard_,
-                                                    from_, to_));
+                                      : fmt::format("shard {}: moving the replica from {} to {}",
+                                                    shard_, from_, to_));
     return kExitOk;
   }
   return follow(std::move(body));
@@ -184,9 +188,10 @@ int ShardMoves::follow(Json body) {
       return kExitFailed;
     }
     if (state == "done") {
-      fmt::print("{}\n", endpoint_.json ? answer.json.dump()
-                                        : fmt::format("shard {} is on {} now, and no longer on {}",
-                                                      shard_, to_, from_));
+      fmt::print("{}\n", endpoint_.json
+                             ? answer.json.dump()
+                             : fmt::format("shard {}: the replica is now on {} instead of {}",
+                                           shard_, to_, from_));
       return kExitOk;
     }
     if (answer.code == kExitOk) {

@@ -35,9 +35,10 @@ std::string time_text(const Json& copy) {
 std::string missing_text(const Json& shard) {
   std::string text;
   for (const Json& node : shard.value("missing", Json::array())) {
-    const std::string state = node.value("silent_seconds", Json()).is_null()
-                                  ? "no longer a member"
-                                  : fmt::format("silent for {} s", cell(node, "silent_seconds"));
+    const std::string state =
+        node.value("silent_seconds", Json()).is_null()
+            ? "no longer a member"
+            : fmt::format("unreachable for {} s", cell(node, "silent_seconds"));
     text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", cell(node, "node"), state);
   }
   return text;
@@ -45,21 +46,21 @@ std::string missing_text(const Json& shard) {
 
 // False: nothing is left of it.
 bool print_lost(const Json& shard) {
-  fmt::print("shard {} ({} {}): no service without {}\n", cell(shard, "id"),
+  fmt::print("shard {} ({} {}): unavailable without {}\n", cell(shard, "id"),
              cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
   const Json copies = shard.value("copies", Json::array());
   if (copies.empty()) {
     fmt::print(
-        "  no copy is left: start one of these nodes (after 'ostraka recover': with 'ostraka "
+        "  no replica is left: start one of these nodes (after 'ostraka recover': with 'ostraka "
         "recover --contribute' and --join), or drop the keyspace\n");
     return false;
   }
   for (std::size_t i = 0; i < copies.size(); ++i) {
-    fmt::print("  {} copy on {}: log up to entry {}, agreed on for certain up to {}; written {}\n",
-               i == 0 ? "goes on from the" : "given up: the", cell(copies[i], "node"),
+    fmt::print("  {} replica on {}: last log index {}, known committed index {}; last write {}\n",
+               i == 0 ? "recover from the" : "discard the", cell(copies[i], "node"),
                cell(copies[i], "last"), cell(copies[i], "applied"), time_text(copies[i]));
   }
-  fmt::print("  What the missing nodes acknowledged without {} is lost.\n",
+  fmt::print("  Writes that the missing nodes acknowledged without {} will be lost.\n",
              cell(copies.front(), "node"));
   return true;
 }
@@ -67,21 +68,24 @@ bool print_lost(const Json& shard) {
 }  // namespace
 
 void ShardRecover::declare(CLI::App& shard) {
-  app_ = shard.add_subcommand("recover",
-                              "Go on without copies that are gone for good, when most of them are");
-  app_->add_option("shards,--shard", shards_,
-                   "Their numbers (all that cannot go on by themselves)");
-  app_->add_flag("--yes", sure_, "Do not ask");
-  app_->add_flag("--dry-run", dry_run_, "Only say what may be lost");
-  app_->add_flag("--force", force_, "Though a missing node was there a moment ago");
+  app_ = shard.add_subcommand(
+      "recover", "Recover shards that have permanently lost their quorum (may lose data)");
+  app_->add_option("shards,--shard", shards_, "Shard IDs (default: all shards without a quorum)");
+  app_->add_flag("--yes", sure_, "Skip the confirmation prompt");
+  app_->add_flag("--dry-run", dry_run_, "Only report what may be lost");
+  app_->add_flag("--force", force_, "Proceed even if a missing node was seen recently");
   endpoint_.declare(*app_);
   app_->footer(
-      "For when several nodes died at once, or a primary that was alone, and will not come back:\n"
-      "each shard goes on from the most advanced copy that is left, and gets new ones. If the old\n"
-      "ones come back they are deleted.\n"
-      "Start the missing nodes instead when their disks are whole: nothing is lost then.\n"
-      "Exit codes: 0 done, 1 refused or nothing was done, 3 no server or leader, 4 unknown.\n"
-      "Examples:\n  ostraka shard recover --dry-run\n  ostraka shard recover 7 12");
+      "Use this command after the permanent loss of several nodes, or of a primary without "
+      "in-sync\n"
+      "backups. Each shard restarts from its most up-to-date surviving replica and is "
+      "re-replicated.\n"
+      "Old replicas that return are deleted.\n"
+      "If the disks of the missing nodes are intact, start those nodes instead: no data is lost.\n"
+      "Exit codes: 0 success, 1 rejected or cancelled, 3 no server or leader, 4 outcome unknown.\n"
+      "Examples:\n"
+      "  ostraka shard recover --dry-run\n"
+      "  ostraka shard recover 7 12");
 }
 
 int ShardRecover::run() {
@@ -100,7 +104,7 @@ int ShardRecover::run() {
     return kExitOk;
   }
   if (lost.empty()) {
-    fmt::print("every shard has a majority of its copies, or its primary or a backup\n");
+    fmt::print("every shard has a quorum of its replicas, or its primary or a backup\n");
     return kExitOk;
   }
   std::size_t possible = 0;
@@ -115,12 +119,14 @@ int ShardRecover::run() {
     return dry_run_ ? kExitOk : kExitFailed;
   }
   if (!sure_) {
-    fmt::print("{} {} will go on from these copies for good. Type 'yes' to do it: ", possible,
-               possible == 1 ? "shard" : "shards");
+    fmt::print(
+        "{} {} will be recovered from these replicas. This cannot be undone. Type 'yes' to "
+        "continue: ",
+        possible, possible == 1 ? "shard" : "shards");
     std::fflush(stdout);
     std::string typed;
     if (!std::getline(std::cin, typed) || typed != "yes") {
-      complain("nothing was done");
+      complain("nothing was changed");
       return kExitFailed;
     }
   }
@@ -151,14 +157,14 @@ int ShardRecover::await_leaders(const Json& begun) {
         return kExitOk;
       }
       for (const Json& each : begun) {
-        fmt::print("shard {} goes on from {} as shard {}\n", cell(each, "id"), cell(each, "node"),
-                   cell(each, "successor"));
+        fmt::print("shard {} was recovered from {} as shard {}\n", cell(each, "id"),
+                   cell(each, "node"), cell(each, "successor"));
       }
       return kExitOk;
     }
     std::this_thread::sleep_for(kLeaderLook);
   }
-  complain("not all of them are served yet; 'ostraka shard list' shows them");
+  complain("some recovered shards are not available yet; see 'ostraka shard list'");
   return kExitUnknown;
 }
 

@@ -62,9 +62,10 @@ void print_report(const Json& report) {
 
 void ShardVerify::declare(CLI::App& shard) {
   app_ = shard.add_subcommand("verify", "Check that the replicas of shards hold the same data");
-  CLI::Option* const numbers = app_->add_option(
-      "shards,--shard", shards_, "Their numbers; 1 is the home shard, with databases 0-15 (all)");
-  app_->add_option("--keyspace", keyspace_, "All shards of this keyspace")->excludes(numbers);
+  CLI::Option* const numbers =
+      app_->add_option("shards,--shard", shards_,
+                       "Shard IDs; 1 is the meta shard, which holds databases 0-15 (default: all)");
+  app_->add_option("--keyspace", keyspace_, "Check all shards of this keyspace")->excludes(numbers);
   endpoint_.declare(*app_);
   app_->footer(
       "Every replica computes a checksum at the same log index while the shard keeps serving.\n"
@@ -72,9 +73,12 @@ void ShardVerify::declare(CLI::App& shard) {
       "quarantine/ in its data directory, and is rebuilt from the leader. Without such a majority\n"
       "the mismatch is only reported. Leaderless keyspaces have no shards and are not checked.\n"
       "Needs cluster version 4.\n"
-      "Exit codes: 0 all replicas agree, 1 a mismatch or refused, 2 wrong flags, 3 no server or\n"
+      "Exit codes: 0 all replicas agree, 1 a mismatch or rejected, 2 invalid flags, 3 no server "
+      "or\n"
       "leader, 4 incomplete: a replica or a shard could not be checked.\n"
-      "Examples:\n  ostraka shard verify\n  ostraka shard verify 1 7\n"
+      "Examples:\n"
+      "  ostraka shard verify\n"
+      "  ostraka shard verify 1 7\n"
       "  ostraka shard verify --keyspace sessions --json");
 }
 

@@ -3,12 +3,14 @@
 namespace ostraka::cli {
 
 void TlsFlags::declare(CLI::App& app) {
-  app.add_flag("--tls", is_on_, "Speak TLS");
+  app.add_flag("--tls", is_on_, "Connect with TLS");
   app.add_option("--cacert", authorities_,
-                 "File with the authority of the server's certificate (those of the system)");
+                 "CA certificate file for verifying the server (default: the system CAs)");
   CLI::Option* const certificate =
-      app.add_option("--cert", certificate_, "File with a certificate to show");
-  CLI::Option* const key = app.add_option("--key", key_, "File with its key")->needs(certificate);
+      app.add_option("--cert", certificate_, "Client certificate file");
+  CLI::Option* const key =
+      app.add_option("--key", key_, "Private key file of the client certificate")
+          ->needs(certificate);
   certificate->needs(key);
 }
 
@@ -22,7 +24,7 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load_for(
   if (!uses_tls && (!authorities_.empty() || !certificate_.empty())) {
     // Otherwise the password would be sent in the clear while the user believes that it is not.
     return base::fail(base::ErrorCode::invalid_argument,
-                      "--cacert and --cert need --tls, or a rediss:// or https:// endpoint");
+                      "--cacert and --cert require --tls, or a rediss:// or https:// endpoint");
   }
   return load(uses_tls);
 }
@@ -39,12 +41,14 @@ base::Result<std::shared_ptr<const tls::Credentials>> TlsFlags::load(bool uses_t
 }
 
 void SourceTlsFlags::declare(CLI::App& app) {
-  app.add_option(
-      "--source-cacert", authorities_,
-      "File with the authority of a rediss:// source (as --tls, or those of the system)");
+  app.add_option("--source-cacert", authorities_,
+                 "CA certificate file for verifying a rediss:// source (default: as for --tls, "
+                 "otherwise the system CAs)");
   CLI::Option* const certificate =
-      app.add_option("--source-cert", certificate_, "File with a certificate to show to it");
-  certificate->needs(app.add_option("--source-key", key_, "File with its key")->needs(certificate));
+      app.add_option("--source-cert", certificate_, "Client certificate file for the source");
+  certificate->needs(
+      app.add_option("--source-key", key_, "Private key file of the client certificate")
+          ->needs(certificate));
 }
 
 base::Result<std::shared_ptr<const tls::Credentials>> SourceTlsFlags::load() const {

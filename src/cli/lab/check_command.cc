@@ -124,43 +124,49 @@ class CheckCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand(std::string(kCheck.name), std::string(kCheck.summary));
-    app->add_option("--model", arguments_.model, "register, kv or counter")->capture_default_str();
+    app->add_option("--model", arguments_.model, "Data model: register, kv or counter")
+        ->capture_default_str();
     app->add_option("--level", arguments_.level,
-                    "linearizable; of sessions: sequential, causal, read-your-writes, "
-                    "monotonic-reads, monotonic-writes, writes-follow-reads, eventual; of "
-                    "transactions: snapshot, serializable or strict-serializable")
+                    "Consistency level: linearizable; for sessions: sequential, causal, "
+                    "read-your-writes, monotonic-reads, monotonic-writes, writes-follow-reads, "
+                    "eventual; for transactions: snapshot, serializable or strict-serializable")
         ->capture_default_str();
     app->add_flag("--json", arguments_.json, "Print the verdict as JSON");
-    app->add_option("file", arguments_.file, "The history, one JSON object a line")->required();
+    app->add_option("file", arguments_.file, "History file, one JSON object per line")->required();
     app->footer(
-        "One JSON object a line: {\"process\":0,\"type\":\"invoke|ok|fail|info\","
-        "\"f\":\"read|write|cas|add\",\"key\":\"k\",\"value\":...,\"time\":nanoseconds}\n"
-        "  value: read null, then what was read (null = absent); write the value; cas [old,new], "
-        "its "
-        "ok carries \"result\":true|false; add the amount.\n"
-        "  fail = certainly not done; info or no answer = unknown; without time the order of the "
-        "file "
-        "counts.\n"
-        "Exit codes: 0 valid, 1 invalid (with the smallest window found that fails), 2 bad input.\n"
-        "Example: ostraka check --model register --level linearizable history.jsonl\n\n"
-        "Sessions: the same lines, of reads and writes only; a process is a session.\n"
-        "  No value is written twice to a key, nor null. Times play no part.\n"
-        "  eventual compares the reads whose call has \"final\":true; each written key needs one.\n"
-        "  Invalid names an anomaly, and shows operations that are one by themselves.\n"
-        "Example: ostraka check --level causal history.jsonl\n\n"
-        "Transactions (no --model): the same lines with \"f\":\"txn\", no key, and a list as "
+        "One JSON object per line: "
+        "{\"process\":0,\"type\":\"invoke|ok|fail|info\",\"f\":\"read|write|cas|add\",\"key\":"
+        "\"k\",\"value\":...,\"time\":nanoseconds}\n"
+        "  value: for read, null on invoke and the result on ok (null = absent); for write, the "
+        "value; for cas, [old,new], with \"result\":true|false on ok; for add, the amount.\n"
+        "  fail = definitely not applied; info or no completion = unknown; without time, the line "
+        "order is used.\n"
+        "Exit codes: 0 valid, 1 invalid (prints the smallest failing window found), 2 invalid "
+        "input.\n"
+        "Example: ostraka check --model register --level linearizable history.jsonl\n"
+        "\n"
+        "Sessions: the same format, with reads and writes only; each process is a session.\n"
+        "  Values written to a key must be unique and not null. Times are ignored.\n"
+        "  eventual compares the reads whose invocation has \"final\":true; each written key needs "
+        "a final read.\n"
+        "  An invalid verdict names the anomaly and lists operations that are sufficient to show "
+        "it.\n"
+        "Example: ostraka check --level causal history.jsonl\n"
+        "\n"
+        "Transactions (no --model): the same format with \"f\":\"txn\", no key, and a list as "
         "value:\n"
         "  "
         "{\"process\":0,\"type\":\"invoke\",\"value\":[[\"append\",\"x\",2],[\"r\",\"x\",null]]}\n"
         "  {\"process\":0,\"type\":\"ok\",\"value\":[[\"append\",\"x\",2],[\"r\",\"x\",[1,2]]]}\n"
-        "  A list has [\"append\",key,element] and is read whole; a register has "
-        "[\"w\",key,value]\n"
-        "  and is read as [\"r\",key,value]. Both begin empty, which reads as null.\n"
-        "  Keys and values are integers or strings; no value is written twice to a key.\n"
-        "  Time is on every line or on none; only strict-serializable orders by it. At most 512 "
-        "MiB.\n"
-        "  Invalid names an anomaly and its transactions: T7 is the one invoked in line 7.\n"
-        "  Undecided (out of budget) exits with 1. Lists show more anomalies than registers.\n"
+        "  A list is written with [\"append\",key,element] and read whole; a register is written "
+        "with [\"w\",key,value]\n"
+        "  and read as [\"r\",key,value]. Both start empty, which reads as null.\n"
+        "  Keys and values are integers or strings; values written to a key must be unique.\n"
+        "  Give a time on every line or on none; only strict-serializable uses it. File size "
+        "limit: 512 MiB.\n"
+        "  An invalid verdict names the anomaly and its transactions: T7 was invoked in line 7.\n"
+        "  An undecided verdict (search budget exhausted) exits with 1. Lists reveal more "
+        "anomalies than registers.\n"
         "Example: ostraka check --level strict-serializable transactions.jsonl");
     return app;
   }

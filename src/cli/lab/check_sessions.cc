@@ -76,7 +76,7 @@ std::string session_verdict_text(check::SessionLevel level, const check::Session
 
 int check_session_level(check::SessionLevel level, const CheckArguments& arguments) {
   if (arguments.model != "register" && arguments.model != "kv") {
-    complain("check: --level " + arguments.level + " is of --model register or kv");
+    complain("check: --level " + arguments.level + " requires --model register or kv");
     return kExitUsage;
   }
   const base::Result<RecordedHistory> history = read_history(arguments.file, check::Model::value);

@@ -76,8 +76,8 @@ std::optional<check::Isolation> isolation_named(std::string_view level) {
 int check_transactions(check::Isolation level, const CheckArguments& arguments) {
   if (arguments.model != CheckArguments{}.model) {
     complain(
-        "check: --model is for --level linearizable; transactions tell themselves which keys "
-        "are lists and which registers");
+        "check: --model applies only to --level linearizable; transaction histories determine "
+        "which keys are lists and which are registers");
     return kExitUsage;
   }
   const base::Result<RecordedTransactions> history = read_transactions(arguments.file);

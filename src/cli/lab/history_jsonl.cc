@@ -72,7 +72,7 @@ class Parser {
     };
     json event = json::parse(line, keep, false);
     if (is_deep || !event.is_object()) {
-      return bad(is_deep ? "too deep" : "not a JSON object");
+      return bad(is_deep ? "JSON nesting is too deep" : "not a JSON object");
     }
     return event;
   }
@@ -90,7 +90,7 @@ class Parser {
         return bad("\"time\" is not a number");
       }
       if (given->is_number_float() && !(std::abs(given->get<double>()) < kTimeMax)) {
-        return bad("\"time\" is beyond what 64 bits hold");
+        return bad("\"time\" does not fit in 64 bits");
       }
       time = given->is_number_float() ? static_cast<std::int64_t>(given->get<double>())
                                       : given->get<std::int64_t>();
@@ -103,7 +103,7 @@ class Parser {
     if (kind == "ok" || kind == "fail" || kind == "info") {
       return complete(id, time, kind, event);
     }
-    return bad("type '" + kind + "' is none of invoke, ok, fail, info");
+    return bad("type '" + kind + "' is not one of invoke, ok, fail, info");
   }
 
   base::Status invoke(std::int64_t id, std::int64_t time, const json& event) {
@@ -152,7 +152,7 @@ class Parser {
                         const json& event) {
     const auto found = open_.find(id);
     if (found == open_.end()) {
-      return bad("process " + std::to_string(id) + " answers without an invocation");
+      return bad("process " + std::to_string(id) + " completes without an invocation");
     }
     Open open = std::move(found->second);
     open_.erase(found);
@@ -160,7 +160,7 @@ class Parser {
     open.failed = kind == "fail";
     if (kind == "ok") {
       if (time < operation.call_time) {
-        return bad("the answer comes before its invocation");
+        return bad("the completion precedes its invocation");
       }
       operation.unknown = false;
       operation.return_time = time;
@@ -174,7 +174,7 @@ class Parser {
     const json value = event.value("value", json());
     if (operation.function == Function::read && model_ == Model::counter) {
       if (!value.is_number_integer() && !value.is_null()) {
-        return bad("a counter reads an integer");
+        return bad("a counter read must return an integer");
       }
       operation.amount = value.is_null() ? 0 : value.get<std::int64_t>();
     } else if (operation.function == Function::read) {

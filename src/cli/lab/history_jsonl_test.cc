@@ -89,14 +89,14 @@ TEST(HistoryJsonl, TakesWhatWindowsSaves) {
 
 TEST(HistoryJsonl, RefusesTimesBeyond64Bits) {
   EXPECT_EQ(error_of(R"({"process":1,"type":"invoke","f":"read","time":1e300})"),
-            "line 1: \"time\" is beyond what 64 bits hold");
+            "line 1: \"time\" does not fit in 64 bits");
   EXPECT_EQ(error_of(R"({"process":1,"type":"invoke","f":"read","time":-9.1e18})"), "");
 }
 
 TEST(HistoryJsonl, RefusesDeepValues) {
   const std::string deep = std::string(400'000, '[') + std::string(400'000, ']');
   EXPECT_EQ(error_of(R"({"process":1,"type":"invoke","f":"write","value":)" + deep + "}"),
-            "line 1: too deep");
+            "line 1: JSON nesting is too deep");
 }
 
 }  // namespace

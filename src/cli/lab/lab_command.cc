@@ -73,7 +73,7 @@ void print_entry(const lab::Entry& entry) {
   fmt::print("{}\n", entry.page);
   fmt::print("Parameters (--set NAME=VALUE)\n");
   print_parameters(it.parameters);
-  fmt::print("\nParameters of every protocol\n");
+  fmt::print("\nParameters common to all protocols\n");
   print_parameters(lab::common_parameters());
   for (const auto& [name, value] : it.defaults) {
     fmt::print("  {:<16} {:<12} in this protocol\n", name, value);
@@ -119,7 +119,7 @@ int write_run(const lab::Record& record, const RunArguments& arguments) {
 
 int run_one(const RunArguments& arguments) {
   if (arguments.is_animated && !arguments.out.ends_with(".svg")) {
-    complain("--animated: needs --out FILE.svg");
+    complain("--animated: requires --out FILE.svg");
     return kExitUsage;
   }
   lab::RunRequest request{.protocol = arguments.protocol,
@@ -141,7 +141,7 @@ int run_one(const RunArguments& arguments) {
     return kExitUsage;
   }
   if (arguments.out.empty()) {
-    fmt::print("{}\nas a picture: 'ostraka lab serve', then http://{}/?{}\n",
+    fmt::print("{}\nto view the diagram: run 'ostraka lab serve' and open http://{}/?{}\n",
                lab::to_listing(*record), kDefaultAddress, lab::query_of(*record));
   } else if (const int code = write_run(*record, arguments); code != kExitOk) {
     return code;
@@ -151,7 +151,7 @@ int run_one(const RunArguments& arguments) {
 
 int export_site(const std::string& folder, const std::vector<std::string>& choices) {
   if (folder.empty()) {
-    complain("--site: must name a folder");
+    complain("--site: must name a directory");
     return kExitUsage;
   }
   const auto runs = lab::chosen_runs(catalogue(), choices);
@@ -185,7 +185,7 @@ int serve(const std::string& address) {
     server.stop();
     reactor.stop();
   });
-  fmt::print("the laboratory is at http://{}/ (end it with Ctrl-C)\n", server.address());
+  fmt::print("the laboratory is at http://{}/ (stop it with Ctrl-C)\n", server.address());
   std::fflush(stdout);
   reactor.run();
   return kExitOk;
@@ -203,14 +203,15 @@ class LabCommand final : public Command {
         "  ostraka lab run basic_paxos --do 'drop p1.a2.accept.1' --do 'crash a1 at 25ms'\n"
         "  ostraka lab serve\n"
         "  ostraka lab export --site public raft basic_paxos/duel");
-    list_ = app->add_subcommand("list", "The protocols and their scenarios");
+    list_ = app->add_subcommand("list", "List the protocols and their scenarios");
     list_->footer("Example: ostraka lab list");
-    show_ = app->add_subcommand("show", "The page, parameters, properties, scenarios of one");
-    show_->add_option("name", run_.protocol, "A protocol of 'lab list'")->required();
+    show_ = app->add_subcommand(
+        "show", "Show a protocol's description, parameters, properties and scenarios");
+    show_->add_option("name", run_.protocol, "Protocol name from 'lab list'")->required();
     show_->footer("Example: ostraka lab show basic_paxos");
     declare_run(*app);
-    serve_ = app->add_subcommand("serve", "Open the laboratory for a browser");
-    serve_->add_option("--http", address_, "HOST:PORT to listen on; no password guards it")
+    serve_ = app->add_subcommand("serve", "Serve the laboratory's web interface");
+    serve_->add_option("--http", address_, "HOST:PORT to listen on, without authentication")
         ->capture_default_str();
     serve_->footer("Example: ostraka lab serve --http 127.0.0.1:8380");
     declare_export(*app);
@@ -242,48 +243,48 @@ class LabCommand final : public Command {
 
  private:
   void declare_run(CLI::App& app) {
-    CLI::App* run = app.add_subcommand("run", "Run one scenario and judge it");
-    run->add_option("name", run_.protocol, "A protocol of 'lab list'")->required();
-    run->add_option("--scenario", run_.scenario, "One of its scenarios; the first if absent");
-    run->add_option("--seed", run_.seed, "The same seed gives the same run")
+    CLI::App* run = app.add_subcommand("run", "Run a scenario and check its properties");
+    run->add_option("name", run_.protocol, "Protocol name from 'lab list'")->required();
+    run->add_option("--scenario", run_.scenario,
+                    "Scenario name (default: the protocol's first scenario)");
+    run->add_option("--seed", run_.seed, "Random seed; the same seed gives the same run")
         ->check(zero_or_more())
         ->capture_default_str();
-    run->add_option("--set", run_.set, "NAME=VALUE, a parameter; may be repeated")
+    run->add_option("--set", run_.set, "Set a parameter as NAME=VALUE; may be repeated")
         ->allow_extra_args(false);
-    run->add_option("--do", run_.interventions, "An intervention; may be repeated")
+    run->add_option("--do", run_.interventions,
+                    "Inject a fault (see Interventions below); may be repeated")
         ->allow_extra_args(false);
     run->add_option("--out", run_.out,
                     "Write the run to a file instead of the terminal: .html (opens in a browser), "
                     ".json, .ndjson (ShiViz), .svg, .txt");
     run->add_flag("--animated", run_.is_animated,
-                  "With --out FILE.svg: a small picture that plays by itself");
+                  "With --out FILE.svg: write a small animated diagram");
     run->footer(
-        "Interventions, times since the start:\n"
+        "Interventions (times are relative to the start):\n"
         "  drop MESSAGE | delay MESSAGE 50ms | duplicate MESSAGE [50ms]\n"
         "  crash PROCESS at 120ms | restart PROCESS at 300ms | pause PROCESS at 120ms for 50ms\n"
         "  partition p1,a1|a2,a3 at 120ms until 300ms\n"
-        "MESSAGE is SENDER.RECEIVER.KIND.NUMBER, the number counted from 1: p1.a2.accept.1\n"
+        "MESSAGE is SENDER.RECEIVER.KIND.NUMBER, with NUMBER starting at 1: p1.a2.accept.1\n"
         "Example: ostraka lab run basic_paxos --scenario duel --do 'crash p1 at 200ms'\n"
-        "Exit codes: 0 every verdict is the scenario's, 1 one is not (of a run changed by --set or "
-        "--do:\na property is violated that the scenario does not expect to be), 2 wrong names or "
-        "values.");
+        "Exit codes: 0 all verdicts are as expected, 1 a verdict differs (with --set or --do: a "
+        "property\n"
+        "is violated unexpectedly), 2 invalid names or values.");
   }
 
   void declare_export(CLI::App& app) {
-    export_ = app.add_subcommand("export", "Write the viewer and chosen runs for any web server");
-    export_->add_option("--site", folder_, "The folder to write into; made if it is not there")
-        ->required();
+    export_ = app.add_subcommand("export", "Export the viewer and selected runs as a static site");
+    export_->add_option("--site", folder_, "Output directory; created if missing")->required();
     export_->add_option("runs", choices_,
-                        "Each PROTOCOL (all its scenarios), PROTOCOL/SCENARIO, or a link from the "
-                        "viewer's address bar; everything if absent");
+                        "Runs to export: PROTOCOL (all its scenarios), PROTOCOL/SCENARIO, or a "
+                        "link from the viewer's address bar (default: all)");
     export_->footer(
-        "The site replays its runs and cannot change them. A link to one is the site's address "
-        "and\n"
-        "what stands behind '?' in the viewer.\n"
+        "The site replays its runs and cannot change them. To link to a run, append the viewer's\n"
+        "query string to the site's address.\n"
         "Example: ostraka lab export --site public raft basic_paxos/duel \\\n"
         "           '?protocol=zab&seed=7&do=crash+n1+at+300ms'\n"
-        "Exit codes: 0 written, 1 the folder cannot be written or has index.html, static or data\n"
-        "already, 2 wrong names or values.");
+        "Exit codes: 0 written, 1 the directory is not writable or already contains index.html,\n"
+        "static or data, 2 invalid names or values.");
   }
 
   RunArguments run_;

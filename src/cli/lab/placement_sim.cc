@@ -127,8 +127,8 @@ class Controller {
       cluster_.advance(interval_);
       phase.rest += interval_;
       if (since(told) > 5) {
-        std::printf("  … after %.0f s: %zu copies under way, %zu steps planned\n", phase.rest,
-                    cluster_.copies_under_way(), next.steps.size());
+        std::printf("  … after %.0f s: %zu replica transfers in progress, %zu steps planned\n",
+                    phase.rest, cluster_.copies_under_way(), next.steps.size());
         std::fflush(stdout);
         told = Clock::now();
       }
@@ -166,7 +166,7 @@ bool tell(const std::string& what, const Phase& phase, const placement::Rehearsa
               even.load * 100, phase.plan_ms);
   std::fflush(stdout);
   if (!cluster.harm().empty()) {
-    std::printf("HARM: %s\n", cluster.harm().c_str());
+    std::printf("VIOLATION: %s\n", cluster.harm().c_str());
   }
   return phase.is_done && cluster.harm().empty() &&
          std::max({even.copies, even.leaders, even.load}) <= kEven;
@@ -176,10 +176,10 @@ bool tell_story(const PlacementArguments& arguments) {
   placement::Rehearsal cluster(make_cluster(arguments), kCopySpeed);
   const std::uint64_t interval = 1 + arguments.shards / 100'000;
   Controller controller(cluster, static_cast<double>(interval));
-  std::printf("%-16s %9s %9s %8s %8s %10s %9s %9s %11s\n", "", "whole", "at rest", "copies",
-              "least", "copies", "leaders", "load", "a plan");
-  std::printf("%-16s %9s %9s %8s %8s %30s\n", "", "after", "after", "made", "possible",
-              "furthest from even");
+  std::printf("%-16s %9s %9s %8s %8s %10s %9s %9s %11s\n", "", "repaired", "stable", "replicas",
+              "minimum", "replicas", "leaders", "load", "plan time");
+  std::printf("%-16s %9s %9s %8s %8s %30s\n", "", "after", "after", "created", "possible",
+              "maximum imbalance");
   bool good = tell("new cluster", controller.settle(), cluster, cluster.counts().copies, 0);
   if (arguments.add > 0) {
     const std::uint64_t before = cluster.counts().copies;
@@ -232,7 +232,7 @@ void draw_repair(const PlacementArguments& arguments) {
     std::printf("%16s %7.0f s  %s\n", what.c_str(), seconds, std::string(width, '#').c_str());
     std::fflush(stdout);
   };
-  std::printf("\nUntil one lost node of 300 copies is made good\n");
+  std::printf("\nTime to re-replicate one lost node with 300 replicas\n");
   for (const std::uint32_t nodes : {10U, 30U, 100U, 300U, 1'000U}) {
     if (nodes <= std::max(arguments.nodes, 10U)) {
       draw(std::to_string(nodes) + " nodes", repair_time(nodes, arguments.replicas, false));
@@ -244,10 +244,10 @@ void draw_repair(const PlacementArguments& arguments) {
 }  // namespace
 
 void declare_placement(CLI::App& app, PlacementArguments& arguments) {
-  CLI::Option* wanted = app.add_flag(
-      "--placement", arguments.wanted,
-      "Instead of scenarios: let the planner place, balance and repair the shards of a "
-      "cluster on paper, and show how long it takes and how even it gets");
+  CLI::Option* wanted =
+      app.add_flag("--placement", arguments.wanted,
+                   "Instead of running scenarios, simulate shard placement, rebalancing and "
+                   "repair, and report their duration and the resulting balance");
   const auto add = [&](const char* name, auto& value, const char* text, double from, double to) {
     app.add_option(name, value, text)
         ->needs(wanted)
@@ -255,30 +255,33 @@ void declare_placement(CLI::App& app, PlacementArguments& arguments) {
         ->capture_default_str()
         ->group("With --placement");
   };
-  add("--nodes", arguments.nodes, "Nodes at the start", 1, 1'000);
-  add("--shards", arguments.shards, "Shards, of 256 MB each", 1, 1'000'000);
-  add("--replicas", arguments.replicas, "Voters of each shard: 1, 3 or 5", 1, 5);
-  add("--zones", arguments.zones, "Zones that replicas are spread over; 0 = none", 0, 100);
-  add("--add", arguments.add, "Nodes that join, once the cluster is at rest", 0, 1'000);
-  add("--lose", arguments.lose, "Nodes that are lost for good after that", 0, 1'000);
-  add("--zipf", arguments.zipf, "How uneven the load of the shards is; 0 = even, 1 = very", 0, 2);
+  add("--nodes", arguments.nodes, "Initial number of nodes", 1, 1'000);
+  add("--shards", arguments.shards, "Number of shards, 256 MB each", 1, 1'000'000);
+  add("--replicas", arguments.replicas, "Replication factor: 1, 3 or 5", 1, 5);
+  add("--zones", arguments.zones, "Number of zones to spread replicas over; 0 = none", 0, 100);
+  add("--add", arguments.add, "Number of nodes that join once the cluster is stable", 0, 1'000);
+  add("--lose", arguments.lose, "Number of nodes that then fail permanently", 0, 1'000);
+  add("--zipf", arguments.zipf, "Zipf skew of the shard load; 0 = uniform, 1 = highly skewed", 0,
+      2);
 }
 
 int run_placement(const PlacementArguments& arguments) {
   if (arguments.replicas % 2 == 0) {
-    complain("sim: --replicas is 1, 3 or 5");
+    complain("sim: --replicas must be 1, 3 or 5");
     return kExitUsage;
   }
   if (arguments.lose >= arguments.nodes) {
-    complain("sim: --lose leaves no node of the " + std::to_string(arguments.nodes));
+    complain("sim: --lose must be less than the number of nodes, " +
+             std::to_string(arguments.nodes));
     return kExitUsage;
   }
   const bool good = tell_story(arguments);
   if (arguments.replicas > 1) {
     draw_repair(arguments);
   }
-  std::printf("\n%s\n", good ? "Whole, and even within 10 %, after each change."
-                             : "Not whole, or not even within 10 %, after each change.");
+  std::printf("\n%s\n",
+              good ? "Fully replicated and balanced within 10 % after each change."
+                   : "Under-replicated, or not balanced within 10 %, after at least one change.");
   return good ? kExitOk : kExitFailed;
 }
 

@@ -91,17 +91,17 @@ sim::Recording::Window window_of(const SimArguments& arguments) {
 std::string contradiction(const SimArguments& arguments) {
   if (!is_record(arguments.trace_file)) {
     return arguments.from >= 0 || arguments.until >= 0
-               ? "--from and --to choose a part of --trace FILE.json (or .html, .svg, .ndjson)"
+               ? "--from and --to require --trace FILE.json (or .html, .svg, .ndjson)"
                : "";
   }
   if (arguments.plants_each) {
-    return "--plant-each runs many bugs; a record is of one: --plant NAME";
+    return "--plant-each runs many bugs, but a recording covers one run: use --plant NAME";
   }
   if (arguments.jobs > 1) {
-    return "--jobs: a record is of one run, and several processes would write it";
+    return "--jobs cannot be used with a recording, which covers one run";
   }
   if (arguments.until >= 0 && arguments.from > arguments.until) {
-    return "--from is behind --to";
+    return "--from is later than --to";
   }
   return "";
 }
@@ -324,7 +324,7 @@ class Campaign {
     clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
     const double cpu_seconds =
         static_cast<double>(cpu.tv_sec) + static_cast<double>(cpu.tv_nsec) / 1e9;
-    std::printf("%.0f simulated seconds, %.0f for each CPU second\n", totals_.simulated,
+    std::printf("%.0f simulated seconds, %.0f per CPU second\n", totals_.simulated,
                 totals_.simulated / std::max(cpu_seconds, 1e-9));
     std::printf("%llu passed, %llu failed, %llu skipped\n",
                 static_cast<unsigned long long>(totals_.passed),
@@ -372,8 +372,8 @@ int run_sim(SimArguments arguments) {
     arguments.runs = arguments.seconds > 0 ? 1'000'000 : 1;
   }
   if (!arguments.engine.empty() && sim::engine_named(arguments.engine) == nullptr) {
-    complain("sim: there is no engine '" + arguments.engine +
-             "'; there are: " + protocol::engine_names());
+    complain("sim: unknown engine '" + arguments.engine +
+             "'; available engines: " + protocol::engine_names());
     return kExitUsage;
   }
   const base::Result<std::vector<sim::Scenario>> scenarios = load_scenarios(arguments.scenario);
@@ -393,8 +393,9 @@ int run_sim(SimArguments arguments) {
                       : (" [" + std::string(scenario.engine->name) + "]").c_str());
       for (const sim::BugToCatch& bug : scenario.bugs) {
         const std::string does(text_of(base::planted_bug_named(bug.name)));
-        std::printf("    planted %s, caught within %u seeds from %llu on: %s\n", bug.name.c_str(),
-                    bug.seeds, static_cast<unsigned long long>(bug.first), does.c_str());
+        std::printf("    planted %s, caught within %u seeds starting at %llu: %s\n",
+                    bug.name.c_str(), bug.seeds, static_cast<unsigned long long>(bug.first),
+                    does.c_str());
       }
     }
     return 0;
@@ -411,44 +412,45 @@ class SimCommand final : public Command {
  public:
   CLI::App* declare(CLI::App& root) override {
     CLI::App* app = root.add_subcommand(std::string(kSim.name), std::string(kSim.summary));
-    app->add_option("--scenario", arguments_.scenario,
-                    "A file, a built-in name, all, or random: those whose faults the seed draws")
+    app->add_option(
+           "--scenario", arguments_.scenario,
+           "Scenario file, built-in name, all, or random (the scenarios with randomized faults)")
         ->capture_default_str();
     app->add_option("--engine", arguments_.engine,
-                    "Run under this replication engine (" + protocol::engine_names() +
-                        ") what can run under it");
-    app->add_option("--seed", arguments_.seed, "The first seed")
+                    "Replication engine (" + protocol::engine_names() +
+                        "); incompatible scenarios are skipped");
+    app->add_option("--seed", arguments_.seed, "First seed")
         ->check(zero_or_more())
         ->capture_default_str();
-    app->add_option("--runs", arguments_.runs, "Seeds from there on, for each scenario")
+    app->add_option("--runs", arguments_.runs, "Number of consecutive seeds per scenario")
         ->check(above_zero())
         ->capture_default_str();
-    app->add_option("--jobs", arguments_.jobs, "Processes, 1 to 256")
+    app->add_option("--jobs", arguments_.jobs, "Number of parallel processes, 1 to 256")
         ->check(CLI::Range(1, 256))
         ->capture_default_str();
     app->add_option("--plant,--mutant", arguments_.bug,
                     "Plant this bug (raft:NAME, wal:NAME, kv:NAME, …)");
     app->add_flag("--plant-each,--mutants", arguments_.plants_each,
-                  "Plant each bug that the scenarios name; every one must be caught");
+                  "Plant each bug that the scenarios list; all must be caught");
     app->add_option(
         "--trace", arguments_.trace_file,
-        "Append one line an event: microseconds, owner, what; with the nodes' logs of a failure. "
-        "FILE.json, .html, .svg, .ndjson: the first run that fails, else the last one, as the "
-        "laboratory draws it ('ostraka lab serve' opens the .json)");
+        "Append one line per event (microseconds, owner, event) and, on failure, the node logs. "
+        "With FILE.json, .html, .svg or .ndjson, record the first failing run, otherwise the last "
+        "run, as a laboratory diagram ('ostraka lab serve' opens the .json)");
     app->add_option("--from", arguments_.from,
-                    "A drawn run begins here, in ms; without it 2000 ms before its end")
+                    "Start of the recorded window in ms (default: 2000 ms before its end)")
         ->check(zero_or_more());
-    app->add_option("--to", arguments_.until, "A drawn run ends here, in ms")
+    app->add_option("--to", arguments_.until, "End of the recorded window in ms")
         ->check(zero_or_more());
-    app->add_option("--seconds", arguments_.seconds, "Start no run after so much time")
+    app->add_option("--seconds", arguments_.seconds,
+                    "Do not start new runs after this many seconds")
         ->check(zero_or_more());
     app->add_flag("--list", arguments_.list, "List the built-in scenarios");
-    app->add_flag("--json", arguments_.json, "One JSON object a run");
+    app->add_flag("--json", arguments_.json, "Print one JSON object per run");
     declare_placement(*app, placement_);
     app->footer(
-        "A run is fixed by (program, seed, scenario): the same three give the same trace hash. "
-        "Seed 1 "
-        "runs the schedule as written, others jitter it.\n"
+        "Runs are deterministic: the same program, seed and scenario give the same trace hash. "
+        "Seed 1 runs the schedule as written; other seeds add jitter.\n"
         "Examples:\n"
         "  ostraka sim --list\n"
         "  ostraka sim --scenario all --seed 1\n"
@@ -457,9 +459,8 @@ class SimCommand final : public Command {
         "  ostraka sim --scenario raft_old_term_commit --plant raft:commit_any_term --trace "
         "run.html\n"
         "  ostraka sim --placement --nodes 100 --shards 10000 --zones 3 --lose 2\n"
-        "Exit codes: 0 everything held (with --plant-each: every planted bug was caught), 1 a "
-        "violation, "
-        "2 usage.");
+        "Exit codes: 0 all checks passed (with --plant-each: every planted bug was caught), 1 a "
+        "violation, 2 invalid flags.");
     return app;
   }
   int run() override {

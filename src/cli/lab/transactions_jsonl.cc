@@ -105,17 +105,18 @@ class TransactionParser {
 
   base::Status take(const json& event) {
     if (!event.is_object()) {
-      return bad("not a JSON object; a history has one on each line, with no array around them");
+      return bad(
+          "not a JSON object; a history has one object per line, without an enclosing array");
     }
     if (field_of(event, "process") == "nemesis") {
       return {};
     }
     const std::optional<std::int64_t> process = whole_number(field_of(event, "process"));
     if (!process.has_value() || *process < 0) {
-      return bad("needs a \"process\": an integer that is not negative");
+      return bad("needs a \"process\": a non-negative integer");
     }
     if (const json& f = field_of(event, "f"); !f.is_null() && f != "txn") {
-      return bad("\"f\" is not \"txn\"; single operations are judged by --level linearizable");
+      return bad("\"f\" is not \"txn\"; use --level linearizable for single operations");
     }
     OSTRAKA_ASSIGN(const std::int64_t time, time_of(event));
     const json& type = field_of(event, "type");
@@ -127,7 +128,7 @@ class TransactionParser {
     }
     const auto open = open_.find(*process);
     if (open == open_.end()) {
-      return bad(fmt::format("process {} answers without an invocation", *process));
+      return bad(fmt::format("process {} completes without an invocation", *process));
     }
     check::Transaction& transaction = transactions_[open->second];
     open_.erase(open);
@@ -150,7 +151,7 @@ class TransactionParser {
     if (const std::optional<std::int64_t> time = whole_number(given)) {
       return *time;
     }
-    return bad("\"time\" is not a whole number of 64 bits, such as nanoseconds");
+    return bad("\"time\" is not a 64-bit integer, such as nanoseconds");
   }
 
   base::Status invoke(std::int64_t process, std::int64_t time, const json& value) {
@@ -167,8 +168,8 @@ class TransactionParser {
           written_.emplace(std::pair(operation.key, operation.value), line_);
       if (!is_fresh) {
         return bad(fmt::format(
-            "{} is written to key {} in line {} already; each write needs a value of its own, "
-            "also when a transaction is tried again",
+            "{} was already written to key {} in line {}; each write needs a unique value, even "
+            "when a transaction is retried",
             values_.name_of(operation.value), keys_.name_of(operation.key), first->second));
       }
     }
@@ -182,16 +183,15 @@ class TransactionParser {
 
   base::Status commit(check::Transaction& transaction, std::int64_t time, const json& value) {
     if (time < transaction.call_time) {
-      return bad(
-          fmt::format("the time is before that of its invocation in line {}", transaction.line));
+      return bad(fmt::format("the time precedes the invocation in line {}", transaction.line));
     }
     OSTRAKA_ASSIGN(std::vector<MicroOperation> operations, operations_of(value, Side::answer));
     const auto is_same = [](const MicroOperation& one, const MicroOperation& other) {
       return one.access == other.access && one.key == other.key && one.value == other.value;
     };
     if (!std::ranges::equal(operations, transaction.operations, is_same)) {
-      return bad(fmt::format("the operations are not those of its invocation in line {}",
-                             transaction.line));
+      return bad(
+          fmt::format("the operations differ from the invocation in line {}", transaction.line));
     }
     transaction.outcome = check::Outcome::ok;
     transaction.return_time = time;
@@ -222,7 +222,7 @@ class TransactionParser {
     }
     const std::optional<std::uint64_t> key = keys_.number_of(triple[1]);
     if (!key.has_value()) {
-      return bad_operation("a key is an integer or a string");
+      return bad_operation("a key must be an integer or a string");
     }
     MicroOperation operation{.key = *key};
     if (is_asking) {
@@ -247,7 +247,7 @@ class TransactionParser {
     if (const std::optional<std::uint64_t> number = values_.number_of(value)) {
       return *number;
     }
-    return bad_operation("a value is an integer or a string");
+    return bad_operation("a value must be an integer or a string");
   }
 
   base::Status use(std::uint64_t key, FirstUse now) {

@@ -55,16 +55,16 @@ TEST(TransactionsJsonl, AWrongLineIsNamedWithItsFault) {
            {R"({"type":"ok"})", "needs a \"process\""},
            {event("done", "[]"), "needs a \"type\""},
            {event("invoke", "1", R"(,"f":"write")"), "\"f\" is not \"txn\""},
-           {event("invoke", "[]", R"(,"time":0.5)"), "\"time\" is not a whole number"},
-           {event("invoke", "[]", R"(,"time":9223372036854775808)"), "\"time\" is not a whole"},
-           {event("ok", "[]"), "process 0 answers without an invocation"},
+           {event("invoke", "[]", R"(,"time":0.5)"), "\"time\" is not a 64-bit integer"},
+           {event("invoke", "[]", R"(,"time":9223372036854775808)"), "\"time\" is not a 64-bit"},
+           {event("ok", "[]"), "process 0 completes without an invocation"},
            {event("invoke", "null"), "needs a \"value\""},
            {event("invoke", R"([["r",1,null],["cas",1,2]])"), "operation 2: none of"},
            {event("invoke", R"([["w",1]])"), "operation 1: none of"},
-           {event("invoke", R"([["r",)" + deep + ",null]]"), "operation 1: a key is"},
-           {event("invoke", R"([["w",1,null]])"), "operation 1: a value is"},
-           {event("invoke", R"([["w",1,{"a":1}]])"), "operation 1: a value is"},
-           {event("invoke", R"([["append",1,1.5]])"), "operation 1: a value is"},
+           {event("invoke", R"([["r",)" + deep + ",null]]"), "operation 1: a key must be"},
+           {event("invoke", R"([["w",1,null]])"), "operation 1: a value must be"},
+           {event("invoke", R"([["w",1,{"a":1}]])"), "operation 1: a value must be"},
+           {event("invoke", R"([["append",1,1.5]])"), "operation 1: a value must be"},
            {std::string(kTransactionsLineBytesMax + 1, ' '), "longer than 16 MiB"}}) {
     EXPECT_THAT(refusal("\n" + text), StartsWith("line 2: " + expected));
   }
@@ -76,18 +76,19 @@ TEST(TransactionsJsonl, LinesThatContradictEachOtherAreBothNamed) {
   EXPECT_EQ(refusal(first + first),
             "line 2: process 0 invokes before its transaction of line 1 ended");
   EXPECT_EQ(refusal(first + event("ok", R"([["w","x",2]])")),
-            "line 2: the operations are not those of its invocation in line 1");
+            "line 2: the operations differ from the invocation in line 1");
   for (const std::string read : {R"([["r",1]])", R"([["r",1,{"a":1}]])", R"([["r",1,[[1]]]])"}) {
     EXPECT_THAT(refusal(event("invoke", R"([["r",1]])") + event("ok", read)),
                 StartsWith("line 2: operation 1: "));
   }
-  EXPECT_THAT(refusal(failed + first), StartsWith("line 3: 1 is written to key \"x\" in line 1"));
+  EXPECT_THAT(refusal(failed + first),
+              StartsWith("line 3: 1 was already written to key \"x\" in line 1"));
   EXPECT_EQ(refusal(failed + event("invoke", R"([["append","x",2]])")),
             "line 3: operation 1: key \"x\" is a list here, but a register in line 1");
   EXPECT_EQ(refusal(first + event("fail", "null", R"(,"time":1)")),
             "line 2: \"time\" must be on every line or on none");
   EXPECT_EQ(refusal(event("invoke", "[]", R"(,"time":2e3)") + event("ok", "[]", R"(,"time":1)")),
-            "line 2: the time is before that of its invocation in line 1");
+            "line 2: the time precedes the invocation in line 1");
 }
 
 TEST(TransactionsJsonl, TheCommandTellsTheVerdictAndExitsByIt) {

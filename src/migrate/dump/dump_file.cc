@@ -109,13 +109,13 @@ base::Status DumpFile::keep() {
   OSTRAKA_TRY(flush());
   const std::string parent = std::filesystem::path(path_).parent_path();
   if (::fsync(fd_) != 0 || std::rename((path_ + kUnfinished).c_str(), path_.c_str()) != 0) {
-    return failure("cannot be kept");
+    return failure("cannot be synced and renamed");
   }
   has_other_name_ = false;
   const int folder = ::open(parent.empty() ? "." : parent.c_str(), O_RDONLY | O_CLOEXEC);
   const bool is_durable = folder >= 0 && ::fsync(folder) == 0;
   ::close(folder);
-  return is_durable ? base::Status() : failure("its folder cannot be synced");
+  return is_durable ? base::Status() : failure("its directory cannot be synced");
 }
 
 base::Result<base::ByteView> DumpFile::map() {
@@ -125,7 +125,7 @@ base::Result<base::ByteView> DumpFile::map() {
     return failure("cannot be read");
   }
   if (!S_ISREG(about.st_mode)) {
-    return base::fail(base::ErrorCode::io_error, path_ + ": is no file");
+    return base::fail(base::ErrorCode::io_error, path_ + ": is not a regular file");
   }
   if (about.st_size == 0) {
     return base::ByteView();

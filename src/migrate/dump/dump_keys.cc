@@ -66,7 +66,7 @@ class Copier {
                    copy_first(listed ? kDatabases : kDatabasesTriedMax));
     if (copied == kDatabasesTriedMax) {
       return base::fail(base::ErrorCode::invalid_argument,
-                        "it has too many databases to try them all: allow this user INFO");
+                        "the server has too many databases to probe: allow this user to run INFO");
     }
     for (const std::uint64_t database : listed.value_or(std::set<std::uint64_t>())) {
       if (database >= copied) {
@@ -134,7 +134,7 @@ class Copier {
       in.u8();
       const auto code = rdb::read_string(in, std::numeric_limits<std::size_t>::max());
       if (!code) {
-        return base::fail(base::ErrorCode::malformed, "the answer to FUNCTION DUMP");
+        return base::fail(base::ErrorCode::malformed, "malformed reply to FUNCTION DUMP");
       }
       OSTRAKA_TRY(writer_.add_library(*code));
       ++copied_.libraries;
@@ -162,7 +162,7 @@ class Copier {
       OSTRAKA_ASSIGN(const client::Reply page,
                      client::ask(client_, {"SCAN", cursor, "COUNT", "500"}));
       if (page.items.size() != 2) {
-        return base::fail(base::ErrorCode::malformed, "the answer to SCAN");
+        return base::fail(base::ErrorCode::malformed, "malformed reply to SCAN");
       }
       cursor = page.items[0].text;
       Keys keys;
@@ -207,7 +207,7 @@ class Copier {
     if (found->listed < found->counted) {
       return base::fail(base::ErrorCode::corruption,
                         fmt::format("database {} has {} keys by DBSIZE, but SCAN returned only {}: "
-                                    "check the log of the node, and export through another one",
+                                    "check the node's log, and export through another node",
                                     database, found->counted, found->listed));
     }
     for (const Keys& keys : found->unwritten) {

@@ -46,7 +46,7 @@ base::Result<std::vector<rdb::StreamEntry>> read_entries(client::RedisClient& cl
     }
     for (client::Reply& item : page.items) {
       if (item.items.size() != 2) {
-        return base::fail(base::ErrorCode::malformed, "an entry of a stream");
+        return base::fail(base::ErrorCode::malformed, "malformed stream entry");
       }
       rdb::StreamEntry& entry = entries.emplace_back();
       entry.id = id_of(item.items[0].text);
@@ -68,7 +68,7 @@ base::Status read_pending(client::RedisClient& client, std::string_view key,
     }
     for (const client::Reply& item : page.items) {
       if (item.items.size() != 4) {
-        return base::fail(base::ErrorCode::malformed, "a pending entry of a stream");
+        return base::fail(base::ErrorCode::malformed, "malformed pending stream entry");
       }
       auto owner = std::ranges::find(group.consumers, item.items[1].text, &rdb::Consumer::name);
       if (owner == group.consumers.end()) {  // has come meanwhile

@@ -99,7 +99,7 @@ base::Result<std::string> read_unordered(client::RedisClient& client, std::strin
                                                  "COUNT", std::to_string(elements_max)});
                    }));
     if (page.items.size() != 2) {
-      return base::fail(base::ErrorCode::malformed, "a page of a collection");
+      return base::fail(base::ErrorCode::malformed, "malformed reply while scanning a collection");
     }
     cursor = page.items[0].text;
     std::vector<client::Reply>& found = page.items[1].items;

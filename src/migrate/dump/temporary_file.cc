@@ -14,7 +14,7 @@ base::Result<int> make_nameless_file(const std::string& folder) {
   const int fd = ::mkostemp(name.data(), O_CLOEXEC);
   if (fd < 0) {
     return base::fail(base::ErrorCode::io_error,
-                      folder + ": no file can be made there: " + std::strerror(errno));
+                      folder + ": cannot create a temporary file: " + std::strerror(errno));
   }
   ::unlink(name.c_str());
   return fd;

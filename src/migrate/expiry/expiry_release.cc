@@ -121,7 +121,7 @@ class ReleaseWalk {
     do {
       OSTRAKA_ASSIGN(const client::Reply page, client.ask_one({"SCAN", cursor, "COUNT", "500"}));
       if (page.items.size() != 2) {
-        return base::fail(base::ErrorCode::malformed, "the answer to SCAN");
+        return base::fail(base::ErrorCode::malformed, "malformed reply to SCAN");
       }
       cursor = page.items[0].text;
       seen_ += page.items[1].items.size();
@@ -129,7 +129,7 @@ class ReleaseWalk {
       do {
         OSTRAKA_ASSIGN(suspects, release(client, suspects));
         if (progress_.is_due()) {
-          progress_.show(fmt::format("{} deadlines released, {} keys seen", released_, seen_));
+          progress_.show(fmt::format("{} TTLs released, {} keys scanned", released_, seen_));
         }
       } while (!suspects.empty());
     } while (cursor != "0");
@@ -197,7 +197,7 @@ class ReleaseWalk {
     for (const client::Reply& reply : replies) {
       const std::size_t count = std::min(suspects.size() - first, kKeysInScriptMax);
       if (reply.items.size() != count + 1) {
-        return base::fail(base::ErrorCode::malformed, "the answer to a script");
+        return base::fail(base::ErrorCode::malformed, "malformed reply to a script");
       }
       released_ += static_cast<std::uint64_t>(reply.items.back().integer);
       for (std::size_t i = 0; i < count; ++i) {
@@ -224,7 +224,7 @@ std::string release_command(const TargetDatabases& databases) {
 }
 
 std::string how_to_release(const TargetDatabases& databases) {
-  return "deadlines are held back until the import ends; if it is broken off, run " +
+  return "key expiry is deferred until the import ends; if the import was interrupted, run " +
          release_command(databases);
 }
 

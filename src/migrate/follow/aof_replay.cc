@@ -63,7 +63,7 @@ base::Status replay_to_end(StreamFollower& follower, console::Progress& progress
   auto last_success = std::chrono::steady_clock::now();
   while (!follower.is_at_rest()) {
     if (Following::is_end_asked_for()) {
-      return base::fail(base::ErrorCode::cancelled, "asked to end");
+      return base::fail(base::ErrorCode::cancelled, "interrupted");
     }
     OSTRAKA_TRY(follower.step());
     const auto now = std::chrono::steady_clock::now();
@@ -71,7 +71,7 @@ base::Status replay_to_end(StreamFollower& follower, console::Progress& progress
       last_success = now;
     } else if (now - last_success >= kReplayPatience) {
       return base::fail(base::ErrorCode::deadline_exceeded,
-                        "the cluster accepted nothing for a minute: " + follower.problem());
+                        "the cluster accepted no writes for a minute: " + follower.problem());
     }
     if (progress.is_due()) {
       progress.show(fmt::format("{} commands replayed, {} bytes left{}{}", follower.applied(),

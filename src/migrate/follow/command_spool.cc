@@ -18,7 +18,7 @@ constexpr std::size_t kReadMax = std::size_t{1} << 20;
 constexpr std::uint64_t kFreedAtOnce = std::uint64_t{64} << 20;
 
 std::unexpected<base::Error> failure(const char* what) {
-  return base::fail(base::ErrorCode::io_error, std::string("the file for what has come ") + what +
+  return base::fail(base::ErrorCode::io_error, std::string("the replication spool file ") + what +
                                                    ": " + std::strerror(errno));
 }
 

@@ -15,14 +15,14 @@ namespace ostraka::migrate {
 namespace {
 
 constexpr std::string_view kCaveatRelative =
-    "the source sends times to live, not deadlines: as on its replicas they count from when they "
-    "are applied, so they end later by as much as this is behind";
+    "the source sends relative TTLs instead of expiry times: as on its replicas, they start when "
+    "they are applied, so keys expire later by the replication lag";
 constexpr std::string_view kCaveatScripts =
-    "the source sends scripts as text: deadlines that they set are not held back, so such keys "
-    "can be lost while this is behind, and those that they read are; begin again behind "
-    "'CONFIG SET lua-replicate-commands yes' there";
+    "the source replicates scripts as text: TTLs that scripts set are not deferred, so those keys "
+    "can be lost while the import lags, and scripts read deferred TTLs; run 'CONFIG SET "
+    "lua-replicate-commands yes' on the source and import again";
 constexpr std::string_view kCaveatProducers =
-    "streams do not remember here what producers have sent (IDMP): their entries are copied";
+    "stream producer deduplication state (IDMP) is not imported; the entries are copied";
 
 // An entry is removed only if the group had it pending.
 constexpr std::string_view kAcknowledgeAndDelete =

@@ -53,7 +53,7 @@ class OffsetReader {
     if (!stream_id.empty() && stream_id != info_field(info.text, "master_replid") &&
         stream_id != info_field(info.text, "master_replid2")) {
       return base::fail(base::ErrorCode::identity_mismatch,
-                        "it has another replication id, as after a restart");
+                        "its replication ID has changed, possibly after a restart");
     }
     return *offset;
   }

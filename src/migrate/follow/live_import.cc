@@ -200,10 +200,10 @@ base::Status Following::add(std::unique_ptr<ReplicationSource> source, const std
       [&link](const std::stop_token& stop) { link.source->follow(stop, *link.spool); });
   if (const base::Status readable = check_offset_is_readable(link.source->server());
       !readable.has_value()) {
-    console::complain(fmt::format(
-        "warning: {}: {}. Unless this user may run INFO when the import ends, its completeness "
-        "cannot be checked and the exit code is 1",
-        link.source->server().address, readable.error().context));
+    console::complain(
+        fmt::format("warning: {}: {}. If this user cannot run INFO when the import ends, "
+                    "completeness cannot be verified and the exit code is 1",
+                    link.source->server().address, readable.error().context));
   }
   return {};
 }

@@ -33,7 +33,7 @@ base::Result<std::string> ReplicationSource::line() {
     const std::size_t end = in_.find('\n');
     if (end == std::string::npos) {
       if (in_.size() > kSourceLineMax) {
-        return base::fail(base::ErrorCode::malformed, "its answer is not that of a Redis");
+        return base::fail(base::ErrorCode::malformed, "the reply is not valid Redis protocol");
       }
       OSTRAKA_TRY(socket_.read_some(in_));
       continue;
@@ -105,7 +105,8 @@ base::Status ReplicationSource::receive(const Write& write, const OnReceived& on
                         ? codec::parse_resp_unsigned(std::string_view(head).substr(1))
                         : std::nullopt;
   if (!size) {
-    return base::fail(base::ErrorCode::malformed, "no dump follows, but '" + head + "'");
+    return base::fail(base::ErrorCode::malformed,
+                      "expected an RDB transfer, but received '" + head + "'");
   }
   for (std::uint64_t left = *size; left > 0;) {
     if (in_.empty()) {
@@ -170,8 +171,9 @@ base::Status ReplicationSource::resume(const std::stop_token& stop) {
       return {};
     }
     if (answer.has_value() && answer->starts_with("+FULLRESYNC")) {
-      return base::fail(base::ErrorCode::connection_closed,
-                        "the connection was lost, and the source has forgotten what it sent since");
+      return base::fail(
+          base::ErrorCode::connection_closed,
+          "the connection was lost, and the source's replication backlog no longer covers the gap");
     }
     last = answer.has_value() ? *answer : answer.error().context;
     std::this_thread::sleep_for(kPauseBetweenAttempts);
@@ -200,7 +202,7 @@ void ReplicationSource::follow(const std::stop_token& stop, CommandSpool& spool)
       continue;
     }
     if (!status.has_value()) {
-      publish(is_quiet ? "it has stopped sending" : status.error().context);
+      publish(is_quiet ? "the source stopped sending" : status.error().context);
       status = resume(stop);
       socket_.set_limit(kSourceLook);
     }

@@ -102,7 +102,7 @@ base::Result<StreamFollower::Group> StreamFollower::take() {
     const auto status = parser.parse(base::ByteView(buffer_).substr(at));
     if (status == codec::RespRequestParser::Status::error) {
       return base::fail(base::ErrorCode::malformed,
-                        "the stream of commands: " + parser.error_text());
+                        "malformed command stream: " + parser.error_text());
     }
     if (status == codec::RespRequestParser::Status::need_more) {
       break;
@@ -138,8 +138,9 @@ base::Status StreamFollower::add(std::span<const base::ByteView> words, std::uin
     return base::fail(base::ErrorCode::unsupported, "a slot is being migrated to this master");
   }
   if (scope_.is_one_of_several && (is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB"))) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "this master was flushed, which here would delete the keys of all masters");
+    return base::fail(
+        base::ErrorCode::unsupported,
+        "this master was flushed; applying the flush would delete the keys of all masters");
   }
   constexpr std::size_t kShown = 64;
   Command command;
@@ -304,7 +305,7 @@ StreamFollower::Outcome StreamFollower::judge(const Group& group,
     for (std::size_t i = 0; i < std::min(owners.size(), answer.items.size()); ++i) {
       if (answer.items[i].is_error()) {
         refusals_.add(
-            owners[i] == kNobody ? "a command of the import itself" : group[owners[i]].name,
+            owners[i] == kNobody ? "an internal command of the import" : group[owners[i]].name,
             answer.items[i].text);
       }
     }

@@ -277,7 +277,7 @@ base::Status KeyLoader::add(std::uint64_t database, std::string_view key,
 base::Status KeyLoader::push(const rdb::Piece& piece,
                              std::initializer_list<std::string_view> words) {
   Request request{.database = piece.database,
-                  .key = piece.kind == rdb::Piece::Kind::key ? piece.key : "a library of functions",
+                  .key = piece.kind == rdb::Piece::Kind::key ? piece.key : "a function library",
                   .bytes = {}};
   client::append_request(request.bytes,
                          std::span<const std::string_view>(words.begin(), words.size()));
@@ -308,7 +308,7 @@ base::Status KeyLoader::flush() {
     }
     if (Clock::now() >= limit) {
       return base::fail(base::ErrorCode::deadline_exceeded,
-                        "nothing was taken for a minute: " + last_problem_);
+                        "the cluster accepted no writes for a minute: " + last_problem_);
     }
     on_waiting_(last_problem_);
     std::this_thread::sleep_for(kPause);
@@ -405,7 +405,7 @@ KeyLoader::Outcome KeyLoader::judge(const Request& request, const client::Reply&
                        (request.bytes.contains(kPushOnce) || request.bytes.contains(kAppendOnce) ||
                         request.bytes.contains(kAddOnce));
   if (has_gap || (reply.is_error() && client::is_passing(reply.text))) {
-    last_problem_ = has_gap ? "pieces of a value are missing" : reply.text;
+    last_problem_ = has_gap ? "parts of a value are missing" : reply.text;
     return Outcome::again;
   }
   if (!reply.is_error() ||

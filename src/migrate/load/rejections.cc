@@ -12,7 +12,7 @@ void Refusals::add(const std::string& what, const std::string& reason) {
   constexpr std::size_t kShownBytes = 100;
   if (++count_ <= kTold) {
     progress_.end();
-    console::complain(fmt::format("'{}{}' was not taken: {}",
+    console::complain(fmt::format("'{}{}' was rejected: {}",
                                   console::printable(what.substr(0, kShownBytes)),
                                   what.size() > kShownBytes ? "..." : "", reason));
   }

@@ -35,7 +35,7 @@ struct TargetDatabases {
       return {};
     }
     return "database " + std::to_string(source) +
-           (only.has_value() ? ": --db takes only database 0 of the source"
+           (only.has_value() ? ": --db imports only database 0 of the source"
                              : ": commands are applied only to databases 0 to 15");
   }
 };

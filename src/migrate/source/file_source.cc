@@ -45,8 +45,8 @@ base::Status check_none_is_newer(const std::filesystem::path& manifest,
     return {};
   }
   return base::fail(base::ErrorCode::invalid_argument,
-                    fmt::format("{} does not list the later file {}: copy the whole folder again "
-                                "while Redis is not rewriting it",
+                    fmt::format("{} does not list the later file {}: copy the whole directory "
+                                "again while Redis is not rewriting it",
                                 manifest.string(), next.filename().string()));
 }
 
@@ -61,10 +61,10 @@ base::Result<SourceParts> open_manifest(const std::filesystem::path& path) {
   for (const std::string& name : *names) {
     auto part = open_source_file(path.parent_path() / name);
     if (!part.has_value()) {
-      return base::fail(part.error().code,
-                        fmt::format("{}; {} lists it: copy the whole folder while Redis is not "
-                                    "rewriting it",
-                                    part.error().context, manifest.name));
+      return base::fail(
+          part.error().code,
+          fmt::format("{}; {} lists it: copy the whole directory while Redis is not rewriting it",
+                      part.error().context, manifest.name));
     }
     part->has_snapshot = part->has_snapshot && parts.empty() && !part->bytes.empty();
     parts.push_back(*std::move(part));
@@ -87,10 +87,11 @@ base::Result<std::filesystem::path> manifest_in(const std::string& folder) {
     return base::fail(base::ErrorCode::io_error, folder + ": cannot be read: " + error.message());
   }
   if (found.size() != 1) {
-    return base::fail(base::ErrorCode::invalid_argument,
-                      fmt::format("{} is a folder with {} files *.manifest: name the RDB file, the "
-                                  "append-only file, or its manifest (usually in appendonlydir)",
-                                  folder, found.size()));
+    return base::fail(
+        base::ErrorCode::invalid_argument,
+        fmt::format("{} is a directory with {} *.manifest files: specify the RDB file, the "
+                    "append-only file, or its manifest (usually in appendonlydir)",
+                    folder, found.size()));
   }
   return found.front();
 }
@@ -133,8 +134,8 @@ base::Result<SourceParts> open_source_files(const std::string& path) {
       })) {
     return base::fail(
         base::ErrorCode::invalid_argument,
-        fmt::format("{} is one part of an append-only file, and {} {}: name the "
-                    "complete folder, or rename the file to import it alone",
+        fmt::format("{} is one part of an append-only file, and {} {}: specify the complete "
+                    "directory, or rename the file to import it alone",
                     path, manifest.string(), parts.empty() ? "is missing" : "does not list it"));
   }
   console::complain(fmt::format("{} is one part of an append-only file: importing all files of {}",

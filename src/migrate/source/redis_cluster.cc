@@ -77,7 +77,7 @@ base::Result<std::optional<std::vector<ClusterMaster>>> ask_for_masters(
   OSTRAKA_ASSIGN(const client::Reply hello, client.call({"HELLO", "2"}));
   const auto mode = std::ranges::find(hello.items, "mode", &client::Reply::text);
   if (hello.items.end() - mode >= 2 && mode[1].text == "cluster") {
-    return unusable_cluster(fmt::format("it refuses CLUSTER NODES ({})", nodes.text));
+    return unusable_cluster(fmt::format("it rejects CLUSTER NODES ({})", nodes.text));
   }
   return std::nullopt;
 }
@@ -125,7 +125,7 @@ base::Result<std::vector<ClusterMaster>> parse_cluster_nodes(std::string_view re
     ClusterMaster master;
     if (words.size() < kFixedFields || !words[1].substr(0, words[1].find('@')).contains(':') ||
         !read_slots(std::span(words).subspan(kFixedFields), master)) {
-      return base::fail(base::ErrorCode::malformed, "the reply to CLUSTER NODES is not understood");
+      return base::fail(base::ErrorCode::malformed, "malformed reply to CLUSTER NODES");
     }
     const std::vector<std::string_view> flags = split_at(words[2], ',');
     const auto has = [&flags](std::string_view flag) {

@@ -47,12 +47,14 @@ base::Status fetch_dump(const client::RedisServer& server, DumpFile& file, const
     return begun;
   }
   if (following != nullptr) {
-    return base::fail(base::ErrorCode::unsupported,
-                      "it takes no replica, so it cannot be followed: " + begun.error().context);
+    return base::fail(
+        base::ErrorCode::unsupported,
+        "it does not accept a replica, so it cannot be followed: " + begun.error().context);
   }
-  console::complain(fmt::format(
-      "{} does not take a replica ({}): its keys are read one by one, each as it is then",
-      server.address, begun.error().context));
+  console::complain(
+      fmt::format("{} does not accept a replica ({}): its keys are read one by one, without a "
+                  "consistent snapshot",
+                  server.address, begun.error().context));
   return fetch_key_by_key(server, file);
 }
 

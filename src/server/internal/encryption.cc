@@ -39,14 +39,15 @@ base::Status Encryption::read_files() {
            .key = {.flag = "tls-key-file", .path = settings_.key_file},
            .authorities = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}}));
   log_.write(node::LogLevel::info,
-             fmt::format("TLS: the certificate of {} is good until {}", settings_.cert_file,
+             fmt::format("TLS: the certificate in {} is valid until {}", settings_.cert_file,
                          tls::date_of(credentials_.ends_at())));
   if (settings_.peers != TlsMode::off && !credentials_.allows_client_auth()) {
-    log_.write(node::LogLevel::error,
-               fmt::format("TLS: the certificate of {} lacks clientAuth, so other nodes refuse "
-                           "connections from this one; --peer-tls needs a certificate with "
-                           "extendedKeyUsage=serverAuth,clientAuth",
-                           settings_.cert_file));
+    log_.write(
+        node::LogLevel::error,
+        fmt::format(
+            "TLS: the certificate in {} lacks clientAuth, so other nodes reject connections from "
+            "this node; --peer-tls needs a certificate with extendedKeyUsage=serverAuth,clientAuth",
+            settings_.cert_file));
   }
   warn_of_end();
   return {};
@@ -78,15 +79,14 @@ void Encryption::warn_of_end() {
   const std::int64_t left =
       credentials_.ends_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
   if (left <= 0) {
-    log_.write(
-        node::LogLevel::error,
-        fmt::format("TLS: the certificate of {} has ended: nobody believes it; replace it and "
-                    "send SIGHUP",
-                    settings_.cert_file));
+    log_.write(node::LogLevel::error, fmt::format("TLS: the certificate in {} has expired and will "
+                                                  "be rejected; replace it and send SIGHUP",
+                                                  settings_.cert_file));
   } else if (left < kWarnedDays * kDayMs) {
-    log_.write(node::LogLevel::warning,
-               fmt::format("TLS: the certificate of {} ends in {} days; replace it and send SIGHUP",
-                           settings_.cert_file, left / kDayMs));
+    log_.write(
+        node::LogLevel::warning,
+        fmt::format("TLS: the certificate in {} expires in {} days; replace it and send SIGHUP",
+                    settings_.cert_file, left / kDayMs));
   }
   warning_->arm(executor_.now() + base::Duration::milliseconds(kDayMs));
 }

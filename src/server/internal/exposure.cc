@@ -81,10 +81,11 @@ base::Status check_exposure(const Settings& settings) {
         has_password(settings) || (service != Service::http && !settings.aclfile.empty());
     const bool is_for_peers = service == Service::peers;
     if (!has_logins || (is_for_peers && settings.peer_secret_file.empty())) {
-      return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("{} can be reached from other machines: give "
-                                    "--requirepass-file{}, or say --insecure",
-                                    name, is_for_peers ? " and --peer-secret" : ""));
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format(
+              "{} can be reached from other machines: set --requirepass-file{}, or use --insecure",
+              name, is_for_peers ? " and --peer-secret" : ""));
     }
   }
   return {};
@@ -106,19 +107,19 @@ base::Result<std::vector<std::string>> check_users(const Settings& settings,
   for (const auto& [name, user] : users.all()) {
     if (const auto unknown = auth::unknown_rules_of(resp::command_catalog(), *user);
         !unknown.empty()) {
-      warnings.push_back(fmt::format("{}: user {}: no such command here, so no effect: {}", file,
-                                     name, fmt::join(unknown, " ")));
+      warnings.push_back(fmt::format("{}: user {}: rules for unknown commands have no effect: {}",
+                                     file, name, fmt::join(unknown, " ")));
     }
     if (!is_open(settings, *user)) {
       continue;
     }
     const std::string problem = fmt::format(
         "{}: user {} {}nopass, so clients can run commands without a password", file, name,
-        user->is_from_file ? "is " : "has no line and no --requirepass-file, which means ");
+        user->is_from_file ? "is " : "has no ACL entry and no --requirepass-file, which means ");
     if (redis != exposed.end()) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("{}, and {} can be reached from other machines: give the user "
-                                    "a password, turn it off, or say --insecure",
+                                    "a password, disable the user, or use --insecure",
                                     problem, redis->name));
     }
     warnings.push_back(problem);

@@ -51,10 +51,11 @@ ServiceManager::~ServiceManager() {
 
 void ServiceManager::open(const std::string& path) {
   if ((path.front() != '/' && path.front() != '@') || path.size() >= sizeof(address_.sun_path)) {
-    log_.write(node::LogLevel::warning,
-               fmt::format("NOTIFY_SOCKET={}: no path of a socket; the service manager is not told "
-                           "how this server is",
-                           path));
+    log_.write(
+        node::LogLevel::warning,
+        fmt::format(
+            "NOTIFY_SOCKET={}: not a valid socket path; the service manager will not be notified",
+            path));
     return;
   }
   address_.sun_family = AF_UNIX;
@@ -113,7 +114,7 @@ void ServiceManager::send_waiting() {
     }
     if (sent < 0) {
       log_.write(node::LogLevel::warning,
-                 fmt::format("the service manager cannot be told '{}': {}",
+                 fmt::format("cannot send '{}' to the service manager: {}",
                              message.substr(0, message.find('\n')), std::strerror(errno)));
     }
     waiting_.pop_front();

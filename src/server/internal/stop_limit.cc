@@ -14,8 +14,8 @@ namespace {
 // Only what a signal handler may do.
 void end_now(int /*signal*/) {
   constexpr std::string_view kLine =
-      "stopped without a last checkpoint: the disk did not answer in time; the log holds the "
-      "same\n";
+      "stopped without a final checkpoint: the disk did not respond in time; the write-ahead log "
+      "holds the same data\n";
   std::ignore = ::write(STDERR_FILENO, kLine.data(), kLine.size());
   ::_exit(static_cast<int>(ExitCode::stopped));
 }

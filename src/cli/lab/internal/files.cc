@@ -44,8 +44,8 @@ int write_site(std::span<const lab::SiteFile> files, const std::string& folder,
     const std::string top = file.path.substr(0, file.path.find('/'));
     if (std::filesystem::exists(std::filesystem::symlink_status(root / top, error))) {
       complain(
-          fmt::format("{} {}: it has '{}' already, and nothing is written over; name another "
-                      "folder, or remove index.html, static and data from this one",
+          fmt::format("{} {}: '{}' already exists and is not overwritten; choose another "
+                      "directory, or remove index.html, static and data from this directory",
                       option, folder, top));
       return kExitFailed;
     }
