@@ -73,9 +73,9 @@ ostraka_module(
     engine/appointment_wire.cc
     engine/client_process.cc
     engine/cluster.cc
-    engine/node_appointed.cc
     engine/node_process.cc
     engine/node_snapshot.cc
+    engine/primary_backup_role.cc
     engine/wire.cc
     fast_paxos/acceptor.cc
     fast_paxos/coordinator.cc
@@ -147,6 +147,7 @@ ostraka_module(
     engine/client_process.h
     engine/cluster.h
     engine/node_process.h
+    engine/primary_backup_role.h
     engine/spec.h
     engine/wire.h
     fast_paxos/fast_paxos.h

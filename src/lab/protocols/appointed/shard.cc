@@ -150,7 +150,7 @@ Setup make_shard(const RunContext& context, const engine::Spec& spec,
       .configuration = {first, &first->members},
       .bug = spec.bugs.at(static_cast<std::size_t>(parameters["bug"])),
       .watch = watch,
-      .appointing = {.directory = ProcessId{nodes + 1}, .first = first}};
+      .primary_backup = {.directory = ProcessId{nodes + 1}, .first = first}};
   Setup setup;
   for (std::uint32_t i = 1; i <= nodes; ++i) {
     setup.processes.push_back({engine::name_of_node(i), "node", [copy](const Birth& birth) {

@@ -52,7 +52,9 @@ NodeProcess::NodeProcess(const Birth& birth, Options options)
                                  .seed = birth.seed,
                                  .now = birth.now});
   options_.watch->up[node_] = engine_.get();
-  appointed_.is_founder = !birth.is_restart;
+  if (options_.primary_backup.first != nullptr) {
+    primary_backup_.emplace(birth, *options_.spec, options_.primary_backup);
+  }
 }
 
 NodeProcess::~NodeProcess() {
@@ -101,8 +103,14 @@ void NodeProcess::step(const Event& event, Effects& effects) {
 
 void NodeProcess::on(const Started&, base::Instant now, Effects& out) {
   drive(protocol::Started{}, now, out);
-  if (is_appointed()) {
-    find_appointment(now, out);
+  if (primary_backup_) {
+    reconfigure(primary_backup_->start(out), now, out);
+  }
+}
+
+void NodeProcess::reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now, Effects& out) {
+  if (config != nullptr) {
+    drive(protocol::AppointmentKnown{std::move(config)}, now, out);
   }
 }
 
@@ -131,14 +139,16 @@ void NodeProcess::on(const Received& received, base::Instant now, Effects& out) 
     on_snapshot(received.from, *received.message, now, out);
     return;
   }
-  if (tells_appointment(*received.message)) {
-    take_appointment(appointment_in(*received.message, *options_.appointing.first), now, out);
+  if (primary_backup_ && tells_appointment(*received.message)) {
+    reconfigure(primary_backup_->receive(*received.message), now, out);
     return;
   }
   incoming_.clear();
   const protocol::Message message =
       from_lab(*options_.spec, received.from, self_, *received.message, incoming_);
-  note_chain(message);
+  if (primary_backup_) {
+    primary_backup_->observe(message);
+  }
   drive(protocol::Received{&message}, now, out);
   incoming_.clear();
 }
@@ -216,7 +226,7 @@ void NodeProcess::on_request(ProcessId client, const Fields& fields, base::Insta
     requests_[proposed.index] = {client, fields.integer("number"), proposed.term};
   }
   out.at(options_.spec->propose_step);
-  if (is_appointed() && !effects_.failed.empty()) {
+  if (primary_backup_ && !effects_.failed.empty()) {
     out.send(client, "refused", {{"number", fields.integer("number")}, {"why", "no backups"}});
   }
   settle(now, out);
@@ -285,7 +295,9 @@ void NodeProcess::settle(base::Instant now, Effects& out) {
   take_rest(out);
   take_reads();
   take_changes(out);
-  ask_directory(out);
+  if (primary_backup_ && effects_.appointment != nullptr) {
+    primary_backup_->propose(*effects_.appointment, out);
+  }
   take_snapshots(now, out);
   options_.watch->invariants->observe_state(node_, engine_->status(), engine_->configuration());
   apply(now, out);
@@ -415,9 +427,9 @@ void NodeProcess::tell_role(const protocol::RoleChange& change, Effects& out) {
   const Spec& spec = *options_.spec;
   const bool leads = change.role == protocol::Role::leader;
   out.at(spec.role_step);
-  if (is_appointed()) {
+  if (primary_backup_) {
     if (leads) {
-      tell_leading(change.term, out);
+      primary_backup_->report_leadership(*engine_, payloads_, change.term, out);
     }
     return;  // what the others are, the directory has said
   }
@@ -470,10 +482,39 @@ void NodeProcess::apply_one(model::LogIndex index, Effects& out) {
   const auto request = requests_.extract(index);
   if (!request.empty() && request.mapped().term == term) {
     answer_write(request.mapped().client, request.mapped().number, out);
-  } else if (appointed_.to_answer.erase({index, term}) != 0 && !text.empty()) {
+  } else if (primary_backup_ && primary_backup_->take_tail_reply(index, term) && !text.empty()) {
     const auto [client, number] = sender_of(text);
     answer_write(client, number, out);
   }
+}
+
+// The checker requires the write in the log of every primary after this epoch.
+void NodeProcess::answer_write(ProcessId client, std::int64_t number, Effects& out) {
+  Fields fields{{"number", number}};
+  if (primary_backup_) {
+    fields.set("epoch", engine_->status().term.value());
+  }
+  out.send(client, "done", std::move(fields));
+}
+
+bool NodeProcess::give_up_if_parted(Effects& out) {
+  const std::optional<model::LogIndex> kept = engine_->status().parted_behind;
+  if (!kept.has_value()) {
+    return false;
+  }
+  List lost;
+  for (const auto& [index, entry] : log_) {
+    if (index > *kept && entry.kind == protocol::EntryKind::data) {
+      lost.emplace_back(words_of(payloads_.at({index, entry.term})));
+    }
+    out.erase(key_of(index));
+  }
+  out.erase("hard_state");
+  out.at(options_.spec->parted_step);
+  const std::string text =
+      fmt::format("reports {} as lost, and deletes its copy", Value(lost).render());
+  out.output("lost", {{"values", std::move(lost)}}, text);
+  return true;
 }
 
 void NodeProcess::watch(base::Instant now, Effects& out) {
@@ -491,7 +532,7 @@ void NodeProcess::watch(base::Instant now, Effects& out) {
 
 void NodeProcess::show(Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
-  out.show("role", is_appointed() ? place(status)
+  out.show("role", primary_backup_ ? primary_backup_->label(status.role)
                                   : std::string(kRoles.at(static_cast<std::size_t>(status.role))));
   out.show(std::string(options_.spec->term_name), name_of_term(*options_.spec, status.term));
   out.show("state", Value(state_).render());

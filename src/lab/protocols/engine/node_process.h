@@ -6,6 +6,7 @@
 #pragma once
 
 #include "lab/core/process.h"
+#include "lab/protocols/engine/primary_backup_role.h"
 #include "lab/protocols/engine/spec.h"
 #include "lab/protocols/engine/wire.h"
 
@@ -31,11 +32,6 @@ struct Watch {
 
 class NodeProcess final : public Process {
  public:
-  // Of an engine whose leader is appointed; the others have neither.
-  struct Appointing {
-    ProcessId directory = {};
-    std::shared_ptr<const model::Appointment> first = {};
-  };
   struct Options {
     const Spec* spec = nullptr;
     protocol::Settings settings;
@@ -43,7 +39,7 @@ class NodeProcess final : public Process {
     std::uint64_t keep = 0;  // entries before a snapshot takes their place; 0 = for ever
     base::PlantedBug bug = base::PlantedBug::none;
     std::shared_ptr<Watch> watch;  // of all nodes of the run
-    Appointing appointing = {};
+    PrimaryBackupRole::Options primary_backup = {};
   };
 
   NodeProcess(const Birth& birth, Options options);
@@ -98,6 +94,8 @@ class NodeProcess final : public Process {
   void apply(base::Instant now, Effects& out);
   void apply_one(model::LogIndex index, Effects& out);
   void send(const protocol::Message& message, const Payloads& payloads, Effects& out);
+  void answer_write(ProcessId client, std::int64_t number, Effects& out);
+  void reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now, Effects& out);
   // node_snapshot.cc
   void recover_snapshot(const Storage& storage, protocol::Recovered& recovered);
   void compact(Effects& out);
@@ -108,15 +106,6 @@ class NodeProcess final : public Process {
   void forget(model::LogIndex upto);
   void adopt(const Fields& fields);
   [[nodiscard]] Fields snapshot() const;
-  // node_appointed.cc
-  [[nodiscard]] bool is_appointed() const { return options_.appointing.first != nullptr; }
-  void find_appointment(base::Instant now, Effects& out);
-  void take_appointment(model::Appointment told, base::Instant now, Effects& out);
-  void ask_directory(Effects& out);
-  void note_chain(const protocol::Message& message);
-  void answer_write(ProcessId client, std::int64_t number, Effects& out);
-  [[nodiscard]] std::string place(const protocol::ProtocolStatus& status) const;
-  void tell_leading(model::Term epoch, Effects& out);
 
   void watch(base::Instant now, Effects& out);
   void show(Effects& out);
@@ -149,12 +138,7 @@ class NodeProcess final : public Process {
   std::optional<SnapshotWrite> installing_;  // of another node
   std::optional<SnapshotWrite> compacting_;  // its own
   std::map<model::NodeId, model::LogIndex> sending_;
-  struct {
-    bool is_founder = false;  // in its first life
-    std::shared_ptr<const model::Appointment> known;
-    // Came along the whole chain to this tail.
-    std::set<std::pair<model::LogIndex, model::Term>> to_answer;
-  } appointed_;
+  std::optional<PrimaryBackupRole> primary_backup_;  // absent if the engine holds elections
 };
 
 }  // namespace ostraka::lab::engine
