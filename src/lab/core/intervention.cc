@@ -62,7 +62,7 @@ base::Result<Intervention> parse_partition(const Words& words) {
   OSTRAKA_ASSIGN(partition.until, instant_of(words[5]));
   if (partition.groups.size() < 2 || partition.until <= partition.from) {
     return base::fail(base::ErrorCode::invalid_argument,
-                      "a partition needs two groups, and an end behind its start: partition "
+                      "a partition needs two groups, and an end after its start: partition "
                       "p1,a1|a2,a3 at 120ms until 300ms");
   }
   return partition;

@@ -36,7 +36,7 @@ TEST(LabIntervention, SaysWhichFormIsRight) {
   EXPECT_THAT(round_trip("crash p1 at 99999999999999999999s"), HasSubstr("is no time"));
   EXPECT_THAT(round_trip("crash p1 at 3601s"), HasSubstr("at most an hour"));
   EXPECT_THAT(round_trip("partition a at 1ms until 2ms"), HasSubstr("two groups"));
-  EXPECT_THAT(round_trip("partition a|b at 2ms until 2ms"), HasSubstr("an end behind its start"));
+  EXPECT_THAT(round_trip("partition a|b at 2ms until 2ms"), HasSubstr("an end after its start"));
 }
 
 }  // namespace

@@ -15,12 +15,12 @@ namespace {
 constexpr std::int64_t kMillisecondsMax = 600'000;
 
 const std::array<Parameter, 7> kCommon{{
-    {"delay_min", 0, kMillisecondsMax, 10, "ms", "the fastest message"},
-    {"delay_max", 0, kMillisecondsMax, 30, "ms", "the slowest message"},
+    {"delay_min", 0, kMillisecondsMax, 10, "ms", "minimum message delay"},
+    {"delay_max", 0, kMillisecondsMax, 30, "ms", "maximum message delay"},
     {"loss", 0, 100, 0, "%", "messages that the network loses"},
     {"duplicate", 0, 100, 0, "%", "messages that arrive twice"},
-    {"fifo", 0, 1, 0, "", "1: a message does not overtake an earlier one of its link"},
-    {"disk", 0, kMillisecondsMax, 0, "ms", "until a write is on stable storage"},
+    {"fifo", 0, 1, 0, "", "1: each link delivers its messages in order"},
+    {"disk", 0, kMillisecondsMax, 0, "ms", "time until a write is on stable storage"},
     {"time_limit", 1, kMillisecondsMax, 2000, "ms", "virtual time after which the run ends"},
 }};
 

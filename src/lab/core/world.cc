@@ -163,7 +163,7 @@ void World::finish() {
     const bool names_message = std::holds_alternative<DropMessage>(what) ||
                                std::holds_alternative<DelayMessage>(what) ||
                                std::holds_alternative<DuplicateMessage>(what);
-    did_not_act(place, names_message ? "no such message in this run" : "the run ended before");
+    did_not_act(place, names_message ? "no such message in this run" : "the run ended earlier");
   }
 }
 

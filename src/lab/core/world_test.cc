@@ -178,7 +178,7 @@ TEST(LabWorld, TellsOfInterventionsThatDidNotAct) {
       run_with({"drop a.b.item.99", "restart a at 5ms", "crash a at 20s", "delay a.b.item.1 1ms"});
   EXPECT_EQ(record.interventions[0].remark, "no such message in this run");
   EXPECT_EQ(record.interventions[1].remark, "a was up");
-  EXPECT_EQ(record.interventions[2].remark, "the run ended before");
+  EXPECT_EQ(record.interventions[2].remark, "the run ended earlier");
   EXPECT_TRUE(record.interventions[3].acted);
 }
 

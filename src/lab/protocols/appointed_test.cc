@@ -41,8 +41,8 @@ TEST(PrimaryBackupLesson, ModesDifferInWhenAWriteWithoutTheBackupIsAnswered) {
 TEST(PrimaryBackupLesson, PerformanceReportsWhatItLostAndTakesTheOldPrimaryBack) {
   const Story story = backups("performance_loses");
   EXPECT_EQ(story.sentence_on("no_lost_write"),
-            "c1 was told in epoch 1 that y is written; n2 leads epoch 2 without it");
-  EXPECT_THAT(story.told("lost"), ElementsAre("n1: reports [y] as lost, and deletes its copy"));
+            "c1 got an acknowledgement in epoch 1 for y; n2 leads epoch 2 without that write");
+  EXPECT_THAT(story.told("lost"), ElementsAre("n1: reports [y] as lost, and deletes its replica"));
   EXPECT_EQ(story.told("appoints").back(), "directory: records n2 with n1 in epoch 2");
   EXPECT_THAT(backups("performance_loses", {{"mode", "availability"}}).complaints(), IsEmpty());
 }

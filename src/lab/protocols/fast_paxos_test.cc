@@ -127,10 +127,9 @@ TEST(FastQuorums, TellTwoValuesApartJustWhereTheyAreLargeEnough) {
 TEST(FastPaxos, RefusesQuorumsOfNobody) {
   const auto record = run(fast_paxos(), {.protocol = "fast_paxos", .set = {{"f", "4"}}});
   ASSERT_FALSE(record.has_value());
-  EXPECT_EQ(
-      record.error().context,
-      "f is 4, but with 4 acceptors it must be from 0 to 3: a quorum is the acceptors without "
-      "so many");
+  EXPECT_EQ(record.error().context,
+            "f is 4, but with 4 acceptors it must be from 0 to 3: a quorum is all acceptors minus "
+            "this number");
 }
 
 // Message delays from the first value to the last who learns it.

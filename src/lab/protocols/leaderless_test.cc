@@ -19,7 +19,7 @@ Story carts(const char* scenario, std::vector<std::pair<std::string, std::string
 TEST(LeaderlessLesson, AnUpdateIsLostOnlyWhereQuorumsDoNotOverlap) {
   const Story lost = carts("lost_update");
   EXPECT_THAT(lost.sentence_on("no_lost_write"),
-              testing::StartsWith("c1 was told that milk is written, and no node has it"));
+              testing::StartsWith("c1 got an acknowledgement for milk, but no node has it"));
   EXPECT_EQ(lost.told("read").back(), "c1: reads eggs");
   EXPECT_EQ(carts("overlap").told("read").back(), "c1: reads eggs+milk");
   EXPECT_THAT(carts("lost_update", {{"read", "3"}}).complaints(), IsEmpty());
@@ -54,7 +54,7 @@ TEST(LeaderlessLesson, AReadMissesASloppyWriteUntilItsHandOff) {
   EXPECT_THAT(story.links("done", "stand_ins=2"), ElementsAre("n4.c2"));
   EXPECT_THAT(story.told("read"), ElementsAre("c1: reads nothing", "c1: reads milk"));
   EXPECT_THAT(story.links("hand_off", "milk"), Contains("n4.n1"));
-  EXPECT_THAT(story.told("holds"), Contains("n4: forgets what it has handed off"));
+  EXPECT_THAT(story.told("holds"), Contains("n4: deletes the hint after the handoff"));
   EXPECT_THAT(carts("strict_quorum").told("holds"), IsEmpty());
 }
 

@@ -37,7 +37,7 @@ base::Result<std::string> decode(std::string_view text) {
     const auto high = i + 1 < text.size() ? hex_of(text[i + 1]) : std::nullopt;
     const auto low = i + 2 < text.size() ? hex_of(text[i + 2]) : std::nullopt;
     if (!high || !low) {
-      return wrong(fmt::format("'{}' has a % without two hexadecimal digits behind it", text));
+      return wrong(fmt::format("'{}' has a % without two hexadecimal digits after it", text));
     }
     out += static_cast<char>(*high * 16 + *low);
     i += 2;
@@ -106,7 +106,7 @@ base::Result<Query> parse_query(std::string_view text) {
     OSTRAKA_ASSIGN(std::string value,
                    decode(std::string_view(part).substr(std::min(equals + 1, part.size()))));
     if (!query.emplace(key, std::move(value)).second) {
-      return wrong(fmt::format("{} stands twice in the query", key));
+      return wrong(fmt::format("{} appears twice in the query", key));
     }
   }
   return query;

@@ -32,10 +32,10 @@ lab::Setup cast_of_nodes(std::uint32_t count) {
 base::Status validate_for_nodes(const lab::Parameters& parameters) {
   for (const char* name : {"delay_min", "loss", "duplicate", "fifo", "disk"}) {
     if (parameters[name] != 0) {
-      return base::fail(base::ErrorCode::invalid_argument,
-                        fmt::format("{} must be 0: real nodes speak over connections and write to "
-                                    "disks of their own",
-                                    name));
+      return base::fail(
+          base::ErrorCode::invalid_argument,
+          fmt::format("{} must be 0: real nodes use their own simulated connections and disks",
+                      name));
     }
   }
   return {};
@@ -66,7 +66,7 @@ void LessonStage::schedule_interventions() {
     lab::RecordIntervention& noted = record_.interventions.at(place);
     noted.acted = std::visit([this](const auto& each) { return this->interfere(each); }, what);
     if (!noted.acted) {
-      noted.remark = "single messages of real nodes cannot be held back: cut them off instead";
+      noted.remark = "single messages of real nodes cannot be changed: use a partition instead";
     }
   }
 }

@@ -16,11 +16,20 @@ using lab::EventKind;
 using lab::RecordEvent;
 using lab::RecordMessage;
 
+// The lessons partition by range, so a bound is a key. An empty bound is an open end.
+std::string key_range_text(const model::ShardBounds& bounds) {
+  if (bounds.lower.empty()) {
+    return bounds.upper.empty() ? "all keys" : "keys < " + bounds.upper;
+  }
+  return bounds.upper.empty() ? "keys ≥ " + bounds.lower
+                              : fmt::format("{} ≤ keys < {}", bounds.lower, bounds.upper);
+}
+
 std::string text_of_unfinished(const kv::Unfinished& unfinished) {
   std::string text;
   for (const auto& [name, keys] : unfinished.staged) {
     for (const codec::KeyName& key : keys) {
-      text += ", staged " + key.key;
+      text += ", intent on " + key.key;
     }
   }
   text += unfinished.committed.empty() ? "" : ", record: committed";
@@ -78,7 +87,7 @@ RecordEvent& LessonRecord::step_of(model::NodeId node, model::ShardId shard) {
   }
   RecordEvent& event = add(process, EventKind::input);
   event.topic = "replicate";
-  event.text = fmt::format("shard {} speaks", shard.value());
+  event.text = fmt::format("shard {} sends", shard.value());
   return event;
 }
 
@@ -125,7 +134,7 @@ void LessonRecord::on_received(model::ShardId shard, const protocol::Message& me
   RecordEvent& event = add(lab::ProcessId(message.to.value()), EventKind::receive);
   RecordMessage& told = record_.messages[found->message];
   event.message = told.id;
-  event.text = fmt::format("takes {} of shard {}", told.kind, shard.value());
+  event.text = fmt::format("receives {} for shard {}", told.kind, shard.value());
   told.fate = lab::Fate::delivered;
   told.ends = event.at;
   told.receive_event = event.id;
@@ -146,15 +155,15 @@ LessonRecord::Shown LessonRecord::shown_of(const std::string& machine) {
       continue;
     }
     const std::optional<model::ShardBounds>& bounds = copy.state_machine().bounds();
-    const char* role = copy.leads() ? "leads" : "follows";
+    const char* role = copy.leads() ? "leader" : "follower";
     if (copy.status().protocol.role == protocol::Role::learner) {
-      role = "learns";
+      role = "learner";
     }
     shown[fmt::format("shard {}", shard.value())] =
         bounds.has_value()
-            ? fmt::format("{} {}{}", interval_text(*bounds), role,
+            ? fmt::format("{}, {}{}", role, key_range_text(*bounds),
                           text_of_unfinished(world_.pieces().unfinished(machine, shard)))
-            : "gets its data";
+            : "receiving a snapshot";
   }
   return shown;
 }
@@ -172,14 +181,14 @@ void LessonRecord::look() {
       if (const auto old = before.find(key);
           old == before.end() ? !value.empty() : old->second != value) {
         changed.emplace_back(key, value);
-        text += fmt::format("{}{} {}", text.empty() ? "" : "; ", key,
-                            value.empty() ? "is not here any more" : value);
+        text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", key,
+                            value.empty() ? "no longer runs here" : value);
       }
     }
     for (const auto& [key, value] : before) {
       if (!now.contains(key)) {
         changed.emplace_back(key, "");
-        text += fmt::format("{}{} has no copy here any more", text.empty() ? "" : "; ", key);
+        text += fmt::format("{}{}: replica removed", text.empty() ? "" : "; ", key);
       }
     }
     before = now;

@@ -41,7 +41,7 @@ class LessonRecord final : public PieceListener {
     std::uint8_t kind;
     std::uint64_t index;
   };
-  // By what is shown: "shard 2", "[g, n) leads".
+  // By what is shown: "shard 2", "leader, keys < n".
   using Shown = std::map<std::string, std::string>;
 
   [[nodiscard]] bool is_shown(const protocol::Message& message) const;

@@ -37,17 +37,17 @@ constexpr std::array<StepName, std::variant_size_v<protocol::EventBody>> kSteps{
     {EventKind::durable, "", "writes are durable"},
     {EventKind::input, "applied", "has applied entries"},
     {EventKind::input, "read", "is asked to read"},
-    {EventKind::input, "change", "is asked for other members"},
-    {EventKind::input, "transfer", "is asked to hand over"},
-    {EventKind::input, "snapshot_sent", "a snapshot has gone, or not"},
+    {EventKind::input, "change", "is asked to change the members"},
+    {EventKind::input, "transfer", "is asked to transfer leadership"},
+    {EventKind::input, "snapshot_sent", "a snapshot transfer has ended"},
     {EventKind::input, "snapshot_received", "has received a snapshot"},
-    {EventKind::input, "snapshot_installed", "its state is the snapshot's"},
-    {EventKind::input, "log_compacted", "its log is shorter"},
+    {EventKind::input, "snapshot_installed", "has installed a snapshot"},
+    {EventKind::input, "log_compacted", "its log is compacted"},
     {EventKind::input, "peer_unreachable", "loses a connection"},
-    {EventKind::input, "campaign", "is asked to stand"},
-    {EventKind::input, "step_down", "is asked to give up"},
-    {EventKind::input, "disk_space", "its disk has no room, or again"},
-    {EventKind::input, "appointment", "hears who is appointed"},
+    {EventKind::input, "campaign", "is asked to campaign"},
+    {EventKind::input, "step_down", "is asked to step down"},
+    {EventKind::input, "disk_space", "its disk is full, or has space again"},
+    {EventKind::input, "appointment", "learns the primary-backup configuration"},
 }};
 
 // What the codec carries: the copy that arrives is equal in it.
@@ -186,7 +186,7 @@ void Recording::step(model::NodeId node, const protocol::Event& event) {
 }
 
 void Recording::received(const Message& message, RecordEvent& event) {
-  event.text = fmt::format("takes {} from {}", kind_name_(message.kind),
+  event.text = fmt::format("receives {} from {}", kind_name_(message.kind),
                            names_.at(process_of(message.from).value() - 1));
   std::deque<OpenMessage>& open = open_[{message.from, message.to}];
   const auto found = std::ranges::find_if(
@@ -440,7 +440,7 @@ void Recording::tell_before(lab::Record& record) const {
       tell(process, EventKind::crash, "is down when this record begins");
       continue;
     }
-    RecordEvent& note = tell(process, EventKind::note, "stands like this when the record begins");
+    RecordEvent& note = tell(process, EventKind::note, "has this state when the record begins");
     note.topic = "before";
     note.state.assign(shown.begin(), shown.end());
     if (const auto log = before_.logs.find(process); log != before_.logs.end()) {
@@ -533,7 +533,7 @@ lab::Record Recording::finish() {
   if (is_full_) {
     record.end = events_.back().at;
     record.remarks.push_back(
-        fmt::format("Cut after {} events. A shorter part of the run fits.", kEventsMax));
+        fmt::format("Truncated after {} events. Choose a shorter part of the run.", kEventsMax));
   }
   if (violation_ && violation_->first.is_none()) {
     record.remarks.push_back("The violation is not within this part of the run.");

@@ -135,11 +135,11 @@ class Lesson {
   World& world_ = stage_.world;
   std::unique_ptr<Workload> load_;
   lab::Plot copies_{.name = "copies",
-                    .title = "Copies of shards on each node",
+                    .title = "Shard replicas on each node",
                     .x_label = "seconds",
-                    .y_label = "copies"};
+                    .y_label = "replicas"};
   lab::Plot writes_{.name = "writes",
-                    .title = "Acknowledged writes in a tenth of a second",
+                    .title = "Acknowledged writes per 100 ms",
                     .x_label = "seconds",
                     .y_label = "writes"};
 };
@@ -156,7 +156,7 @@ void check(const lab::RunContext& /*context*/, const lab::Record& record, lab::J
   }
   const auto open = lab::outputs_of(record, "whole");
   judge.eventually("whole", open.empty(), {},
-                   open.empty() ? "every shard has its three copies" : open.front()->text);
+                   open.empty() ? "every shard has three replicas" : open.front()->text);
 }
 
 lab::Operation ask(std::int64_t ms, const char* node, const char* what, lab::Fields fields = {}) {
@@ -172,39 +172,40 @@ lab::Declaration declare() {
   return {
       .name = "shards",
       .title = "Shards that split and move",
-      .family = "the whole database",
-      .summary = "Real nodes cut a keyspace in two and move its copies, while clients write",
-      .assumptions = {"Four whole nodes of the product run in its simulator: n1 to n3 begin with a "
-                      "copy of the only shard, n4 has none.",
-                      "Nodes crash and come back with their disks; links break, and are whole "
-                      "again."},
-      .steps = {{"The directory names the new shard, before there is one", kSource},
-                {"An entry of the parent's log gives the upper part away; both parts lie where the "
-                 "shard lay, and nothing is copied",
-                 kSource},
-                {"Who still asks the parent for a key that it gave away is refused, and asks the "
-                 "right one",
-                 kSource},
-                {"To move a copy, its new place gets all data first, and does not vote", kSource},
-                {"New copy in and old copy out are one change of the voters", kSource},
-                {"Who is not in the group any more deletes its copy", kSource}},
-      .parameters = {{"clients", 1, 20, 3, "", "clients that read and write nine keys"},
-                     {"think", 1, 2000, 200, "ms",
-                      "that a client waits at most between operations"},
-                     {"dead_after", 1000, 60'000, 60'000, "ms",
-                      "silence after which a node's copies are made good elsewhere"}},
+      .family = "the complete database",
+      .summary = "Real nodes split a shard and move its replicas while clients write",
+      .assumptions = {"Four complete Ostraka nodes run in the simulator: n1 to n3 start with a "
+                      "replica of the only shard, and n4 has none.",
+                      "Nodes crash and restart with their disks; network partitions heal."},
+      .steps =
+          {{"The directory records the new shard before the shard exists", kSource},
+           {"An entry in the parent's log splits off the upper key range; both shards stay on the "
+            "same nodes, and no data is copied",
+            kSource},
+           {"The parent rejects a request for a key that it no longer owns, and the sender retries "
+            "at the new shard",
+            kSource},
+           {"To move a replica, the target node first receives all data as a non-voting learner",
+            kSource},
+           {"One membership change adds the new replica and removes the old replica", kSource},
+           {"A node that has left the group deletes its replica", kSource}},
+      .parameters =
+          {{"clients", 1, 20, 3, "", "number of clients, which read and write nine keys"},
+           {"think", 1, 2000, 200, "ms", "maximum pause between a client's operations"},
+           {"dead_after", 1000, 60'000, 60'000, "ms",
+            "silence after which a node is declared dead and its shards are re-replicated"}},
       .defaults = {{"delay_min", "0"}, {"delay_max", "1"}, {"time_limit", "10000"}},
       .properties = {{"one_holder", lab::PropertyKind::safety,
-                      "No two shards hold one key, and every invariant of replication holds"},
+                      "No key belongs to two shards, and every replication invariant holds"},
                      {"linearizable", lab::PropertyKind::safety,
-                      "Each read gives the newest acknowledged value, across splits and moves"},
+                      "Each read returns the newest acknowledged value, across splits and moves"},
                      {"whole", lab::PropertyKind::liveness,
-                      "Every shard has three copies at the end, and nobody else has one"}},
+                      "At the end every shard has exactly three replicas"}},
       .scenarios = {{.name = "split_and_move",
-                     .title = "The shard is cut in two; then n1 is drained, and n4 gets its copies",
+                     .title = "The shard is split; then n1 is drained, and its replicas move to n4",
                      .inputs = {split(2000), ask(3500, "n1", "drain")}},
                     {.name = "lost_node",
-                     .title = "n2 dies and is given up: n4 takes its place in both shards",
+                     .title = "n2 crashes and is declared dead: n4 replaces it in both shards",
                      .set = {{"dead_after", "1500"}, {"time_limit", "12000"}},
                      .inputs = {split(2000)},
                      .interventions = {"crash n2 at 3000ms"}}},

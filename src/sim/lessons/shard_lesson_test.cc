@@ -56,8 +56,8 @@ TEST(ShardLesson, ShowsWhichNodeHasWhichInterval) {
   for (const std::uint32_t node : {2U, 3U, 4U}) {
     const auto lines = shown(record, node);
     ASSERT_EQ(lines.size(), 2U) << "n" << node;
-    EXPECT_TRUE(lines.at("shard 2").starts_with("[, register5) ")) << lines.at("shard 2");
-    EXPECT_TRUE(lines.at("shard 3").starts_with("[register5, ) ")) << lines.at("shard 3");
+    EXPECT_TRUE(lines.at("shard 2").ends_with(", keys < register5")) << lines.at("shard 2");
+    EXPECT_TRUE(lines.at("shard 3").ends_with(", keys ≥ register5")) << lines.at("shard 3");
   }
 }
 

@@ -152,7 +152,7 @@ class PaymentLesson {
       if (std::ranges::any_of(stage_.world.names(), [&](const std::string& node) {
             return !stage_.world.pieces().unfinished(node, shard).staged.empty();
           })) {
-        return key + " still waits for the decision";
+        return key + " still has an unresolved write intent";
       }
     }
     return {};
@@ -179,29 +179,31 @@ void check_payment(const lab::RunContext& /*context*/, const lab::Record& record
   }
   const auto open = lab::outputs_of(record, "finished");
   judge.eventually("finished", open.empty(), {},
-                   open.empty() ? "no key waits for a decision" : open.front()->text);
+                   open.empty() ? "no write intent is unresolved" : open.front()->text);
 }
 
 lab::Declaration declare_payment() {
   constexpr std::string_view kSource = "design/0017-transactions.md";
   return {
       .name = "transactions",
-      .title = "A transaction over shards",
-      .family = "the whole database",
-      .summary = "Real nodes finish a payment over three shards, whose coordinator has died",
-      .assumptions = {"Three whole nodes of the product run in its simulator, each with a copy of "
-                      "all three shards.",
-                      "Nodes crash and come back with their disks; a majority is there most of the "
-                      "time."},
-      .steps =
-          {{"Every shard stages its part: it keeps the writes, and the keys wait", kSource},
-           {"When all have, the transaction has committed, and the client is answered", kSource},
-           {"The coordinator tells the shards, which do what they have staged and keep a record",
-            kSource},
-           {"A leader that has heard nothing for a second asks all shards; where nothing is "
-            "staged, its question becomes the record of an abort",
-            kSource},
-           {"The records are forgotten when nobody can need them", kSource}},
+      .title = "A cross-shard transaction",
+      .family = "the complete database",
+      .summary = "Real nodes recover a payment across three shards after its coordinator crashes",
+      .assumptions =
+          {"Three complete Ostraka nodes run in the simulator, each with a replica of all three "
+           "shards.",
+           "Nodes crash and restart with their disks; a majority is available most of the time."},
+      .steps = {{"Every shard prepares: it stores write intents, which lock their keys", kSource},
+                {"When all shards have prepared, the transaction is committed (parallel commit), "
+                 "and the client gets its reply",
+                 kSource},
+                {"The coordinator notifies the shards, which resolve their write intents and keep "
+                 "a transaction record",
+                 kSource},
+                {"A leader that hears nothing for a second checks the status on all shards; a "
+                 "shard that has not prepared records an abort",
+                 kSource},
+                {"The transaction records are deleted when they are no longer needed", kSource}},
       .parameters = {{"dies",
                       0,
                       2,
@@ -211,16 +213,19 @@ lab::Declaration declare_payment() {
                       {"never", "partly_staged", "staged"}}},
       .defaults = {{"delay_min", "0"}, {"delay_max", "5"}, {"time_limit", "6000"}},
       .properties = {{"atomic", lab::PropertyKind::safety,
-                      "The auditor sees all of the payment or nothing, and never loses it again"},
+                      "The auditor sees all of the payment or none of it, and a visible payment "
+                      "never disappears"},
                      {"finished", lab::PropertyKind::liveness,
-                      "No key waits for a decision at the end"}},
+                      "No write intent is unresolved at the end"}},
       .scenarios = {{.name = "dies_after_decision",
-                     .title = "The coordinator dies when all is staged: leaders finish it",
+                     .title =
+                         "The coordinator crashes after all shards have prepared: recovery commits",
                      .set = {{"dies", "staged"}}},
                     {.name = "dies_before_decision",
-                     .title = "The coordinator dies before all is staged: leaders abort it",
+                     .title =
+                         "The coordinator crashes before all shards have prepared: recovery aborts",
                      .set = {{"dies", "partly_staged"}}},
-                    {.name = "undisturbed", .title = "Stage, release, forget"}},
+                    {.name = "undisturbed", .title = "No failure: prepare, resolve, clean up"}},
       .validate = internal::validate_for_nodes,
       .make = [](const lab::RunContext&) { return internal::cast_of_nodes(3); },
       .check = check_payment,

@@ -45,7 +45,7 @@ TEST(TransactionLesson, UndisturbedThePayerIsAnswered) {
   const lab::Record record = payment("undisturbed");
   EXPECT_TRUE(all_held(record));
   EXPECT_TRUE(
-      tells(record, {"EXEC", "staged bob", "payer gets 80, 110, 110", "record: committed"}));
+      tells(record, {"EXEC", "intent on bob", "payer gets 80, 110, 110", "record: committed"}));
   EXPECT_FALSE(tells(record, {"crashes"}));
 }
 

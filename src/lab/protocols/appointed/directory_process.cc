@@ -51,7 +51,7 @@ void DirectoryProcess::on_message(ProcessId from, const Message& message, Effect
       return;
     }
     if (asked != recorded_) {
-      effects.note("refusal", "refuses: something else was recorded first");
+      effects.note("refusal", "rejects the change: the configuration has changed since");
     }
   }
   effects.send(from, engine::message_of(engine::kNews, recorded_));

@@ -34,7 +34,7 @@ std::unique_ptr<protocol::Protocol> make_copy(const engine::Start& start) {
 void explain_append(const protocol::Message& message, Fields& fields) {
   fields = fields.has("entries")
                ? Fields{{"entries", fields["entries"]}}
-               : Fields{{"epoch", message.term.value()}, {"behind", message.index.value()}};
+               : Fields{{"epoch", message.term.value()}, {"after", message.index.value()}};
 }
 
 void explain_ack(const protocol::Message& message, Fields& fields) {
@@ -87,7 +87,8 @@ void check_takeovers(const Record& record, Judge& judge) {
       if (leads->fields.integer("term") > epoch && std::ranges::find(log, request) == log.end()) {
         judge.violated(
             "no_lost_write", {std::min(write->id, leads->id), std::max(write->id, leads->id)},
-            fmt::format("{} was told in epoch {} that {} is written; {} leads epoch {} without it",
+            fmt::format("{} got an acknowledgement in epoch {} for {}; {} leads epoch {} without "
+                        "that write",
                         record.name_of(write->process), epoch, write->fields.text("value"),
                         record.name_of(leads->process), leads->fields.integer("term")));
       }
@@ -124,14 +125,17 @@ engine::Spec spec_with(std::vector<base::PlantedBug> bugs) {
 
 std::vector<Parameter> shard_parameters(std::int64_t nodes, std::vector<Parameter> own,
                                         std::vector<std::string_view> bugs) {
-  own.insert(own.begin(), {"nodes", 2, 5, nodes, "", "copies n1, n2, …; n1 leads at first"});
-  own.insert(own.end(),
-             {{"clients", 1, 3, 1, "", "processes c1, c2, …"},
-              {"heartbeat", 10, 1000, 100, "ms", "between the heartbeats of whoever leads"},
-              {"silence", 50, 5000, 500, "ms", "after which a node counts as lost"},
-              {"lease", 10, 5000, 400, "ms", "for so long a promise not to take over holds"},
-              {"patience", 50, 10'000, 1500, "ms", "a client asks again after so long"},
-              engine::bug_parameter(std::move(bugs))});
+  own.insert(own.begin(),
+             {"nodes", 2, 5, nodes, "", "number of replicas n1, n2, …; n1 leads first"});
+  own.insert(
+      own.end(),
+      {{"clients", 1, 3, 1, "", "number of processes c1, c2, …"},
+       {"heartbeat", 10, 1000, 100, "ms", "interval between the heartbeats of the primary or head"},
+       {"silence", 50, 5000, 500, "ms", "silence after which a node is considered failed"},
+       {"lease", 10, 5000, 400, "ms",
+        "lease duration: how long a backup promises not to start a failover"},
+       {"patience", 50, 10'000, 1500, "ms", "client retry timeout"},
+       engine::bug_parameter(std::move(bugs))});
   return own;
 }
 
@@ -175,15 +179,15 @@ Setup make_shard(const RunContext& context, const engine::Spec& spec,
 Declaration declare(Declaration shard) {
   shard.family = "replication without elections";
   shard.assumptions = {
-      "Processes crash and come back with their stable storage; none lies.",
-      "Messages may be lost, duplicated, late and out of order, never corrupted.",
-      "The directory is one process here. In the product it is a shard under consensus.",
+      "Processes crash and restart with their stable storage; there are no Byzantine faults.",
+      "Messages may be lost, duplicated, delayed and reordered, but not corrupted.",
+      "The directory is one process here. In the product it is a shard replicated by consensus.",
       "Leases need clocks whose rates differ by at most one per cent; nothing else needs a clock."};
   shard.defaults = even({{"disk", "5"}, {"time_limit", "2000"}});
   shard.properties = engine::service_properties();
   shard.properties.insert(std::prev(shard.properties.end()),
                           {"no_lost_write", PropertyKind::safety,
-                           "Whoever takes over has every write that a client was told of."});
+                           "After a failover, the new primary has every acknowledged write."});
   shard.check = check_shard;
   return shard;
 }

@@ -12,11 +12,13 @@ std::set<ProcessId> all_participants(std::int64_t count) {
   return all;
 }
 
-Parameter participants_parameter() { return {"participants", 1, 8, 3, "", "processes p1, p2, …"}; }
+Parameter participants_parameter() {
+  return {"participants", 1, 8, 3, "", "number of processes p1, p2, …"};
+}
 
 std::vector<std::string_view> assumptions(std::string_view more) {
-  return {"Processes crash and come back with what they had on stable storage; none lies.",
-          "Messages may be lost, duplicated, late and out of order, never corrupted.", more};
+  return {"Processes crash and restart with their stable storage; there are no Byzantine faults.",
+          "Messages may be lost, duplicated, delayed and reordered, but not corrupted.", more};
 }
 
 Declaration declare(Declaration protocol) {
@@ -28,10 +30,11 @@ Declaration declare(Declaration protocol) {
 
 Scenario lossy(std::vector<Setting> more) {
   more.insert(more.begin(), {{"loss", "20"}, {"duplicate", "10"}, {"time_limit", "60000"}});
-  return {.name = "lossy",
-          .kind = ScenarioKind::normal,
-          .title = "A fifth of the messages is lost, some come twice: slower, and still together",
-          .set = std::move(more)};
+  return {
+      .name = "lossy",
+      .kind = ScenarioKind::normal,
+      .title = "A fifth of the messages are lost and some are duplicated: slower, but still atomic",
+      .set = std::move(more)};
 }
 
 }  // namespace ostraka::lab::commit

@@ -19,7 +19,7 @@ void Participant::step(const Event& event, Effects& effects) {
     on_message(received->from, *received->message, event.now, effects);
   } else if (std::holds_alternative<Input>(event.body)) {
     is_refusing_ = true;
-    effects.note("refusal", "cannot do its part");
+    effects.note("refusal", "cannot prepare");
   } else if (std::holds_alternative<TimerFired>(event.body)) {
     ask_again(event.now, effects);
   } else if (std::holds_alternative<Started>(event.body)) {
@@ -42,7 +42,7 @@ void Participant::recover(base::Instant now, Effects& effects) {
     ask_again(now, effects);
   } else if (state_ == State::working) {
     effects.at(kVoteStep);
-    abort("finds no vote in its log: undoes its part", effects);
+    abort("finds no vote in its log: rolls back", effects);
   }
 }
 

@@ -132,7 +132,7 @@ void check_termination(const Record& record, Judge& judge) {
     }
   }
   judge.eventually("termination", missing.empty(), decisions,
-                   missing.empty() ? "everyone who is up and took part has decided"
+                   missing.empty() ? "every running participant has decided"
                                    : fmt::format("{} still without a decision", missing));
 }
 
@@ -140,13 +140,12 @@ void check_termination(const Record& record, Judge& judge) {
 
 std::vector<Property> properties() {
   return {{"agreement", PropertyKind::safety, "No two processes decide differently."},
-          {"stability", PropertyKind::safety, "Nobody reverses its decision."},
+          {"stability", PropertyKind::safety, "No process reverses its decision."},
           {"commit_validity", PropertyKind::safety,
            "Commit is decided only after every participant has voted yes."},
           {"abort_validity", PropertyKind::safety,
-           "Abort is decided only after a vote no or a failure."},
-          {"termination", PropertyKind::liveness,
-           "Everyone who took part and is up comes to a decision."}};
+           "Abort is decided only after a no vote or a failure."},
+          {"termination", PropertyKind::liveness, "Every running participant eventually decides."}};
 }
 
 void check(const RunContext& context, const Record& record, Judge& judge) {

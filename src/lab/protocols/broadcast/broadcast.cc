@@ -73,7 +73,7 @@ void take_delivery(const Record& record, const RecordEvent& event, Account& acco
     const Sent& missing = account.sent.at(cause);
     judge.violated(
         "causal_order", {missing.event, sent->second.event, event.id},
-        fmt::format("{} delivers {} without {}, which came before it", who, value, cause));
+        fmt::format("{} delivers {} without {}, which causally precedes it", who, value, cause));
     if (missing.origin == sent->second.origin) {
       judge.violated("fifo_order", {missing.event, sent->second.event, event.id},
                      fmt::format("{} delivers {} without {}, which {} sent earlier", who, value,
@@ -133,7 +133,7 @@ void check_broadcast(const RunContext&, const Record& record, Judge& judge) {
     }
   }
   judge.eventually("validity", invalid.empty(), {},
-                   invalid.empty() ? "what correct members broadcast, all of them deliver"
+                   invalid.empty() ? "all correct members deliver what correct members broadcast"
                                    : invalid + " is not delivered by all correct members");
   judge.eventually("agreement", split.empty(), example,
                    split.empty() ? "correct members deliver the same messages"
@@ -156,7 +156,7 @@ std::vector<Operation> talk() {
 std::vector<Scenario> broadcast_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
-           .title = "Three members broadcast as it comes: causal order at each of them"},
+           .title = "Three members broadcast at random times: each delivers in causal order"},
           {.name = "best_effort",
            .kind = ScenarioKind::normal,
            .title = "Best effort, nobody fails: everybody delivers everything",
@@ -164,14 +164,14 @@ std::vector<Scenario> broadcast_scenarios() {
            .inputs = {say(0, "p1", "red"), say(30, "p2", "green"), say(60, "p3", "blue")}},
           {.name = "best_effort_crash",
            .kind = ScenarioKind::famous_failure,
-           .title = "Best effort: the sender dies half way, one member knows and one does not",
+           .title = "Best effort: the sender crashes halfway, and only one member gets the message",
            .set = steady_with("best_effort"),
            .inputs = {say(0, "p1", "red")},
            .interventions = kCrash,
            .expect = {{"agreement", Verdict::violated}}},
           {.name = "reliable_crash",
            .kind = ScenarioKind::famous_fix,
-           .title = "Reliable: who delivers passes it on first, so all or none",
+           .title = "Reliable: a member relays before it delivers, so all deliver or none",
            .set = steady_with("reliable"),
            .inputs = {say(0, "p1", "red")},
            .interventions = kCrash},
@@ -184,13 +184,13 @@ std::vector<Scenario> broadcast_scenarios() {
            .expect = {{"fifo_order", Verdict::violated}, {"causal_order", Verdict::violated}}},
           {.name = "fifo_late",
            .kind = ScenarioKind::famous_fix,
-           .title = "FIFO: the second waits for the first",
+           .title = "FIFO: the second message waits for the first",
            .set = steady_with("fifo"),
            .inputs = two(),
            .interventions = kFirstIsLate},
           {.name = "fifo_answer",
            .kind = ScenarioKind::famous_failure,
-           .title = "FIFO, but of two senders: p3 hears the answer before the question",
+           .title = "FIFO with two senders: p3 delivers the answer before the question",
            .set = steady_with("fifo"),
            .inputs = talk(),
            .interventions = kQuestionIsLate,
@@ -210,35 +210,37 @@ const Declaration& broadcast() {
       .name = "broadcast",
       .title = "Broadcast: best effort, reliable, FIFO, causal",
       .family = "broadcast",
-      .summary = "One to all, in four strengths; each shows what the weaker one gets wrong.",
-      .assumptions = {"Members may crash, and do not come back.",
-                      "What a member that is up sends to another that is up arrives, at any time.",
-                      "Nothing is known of clocks."},
-      .steps = {{"The origin sends the message with its number, and what it has delivered so far, "
-                 "to all.",
+      .summary = "Four broadcast guarantees; each fixes an anomaly of the weaker guarantee.",
+      .assumptions = {"Members may crash and do not restart.",
+                      "A message between two running members arrives, after any delay.",
+                      "Nothing is assumed about clocks."},
+      .steps = {{"The origin sends the message to all members, with its sequence number and a "
+                 "vector of what it has delivered.",
                  "Hadzilacos and Toueg 1994, section 3; Birman and others 1991, section 5.1"},
-                {"Reliable and above: who gets a message for the first time passes it on to all, "
-                 "and only then goes on.",
+                {"Reliable and stronger: a member that receives a message for the first time "
+                 "relays it to all before it continues.",
                  "Hadzilacos and Toueg 1994, section 4 (reliable broadcast by diffusion)"},
-                {"FIFO: a message waits for all earlier ones of its origin.",
+                {"FIFO: a message waits for all earlier messages from its origin.",
                  "Hadzilacos and Toueg 1994, section 5 (FIFO broadcast)"},
-                {"Causal: a message waits for all that its origin had delivered when it sent.",
+                {"Causal: a message waits for everything that its origin had delivered before "
+                 "sending it.",
                  "Birman, Schiper and Stephenson 1991, section 5.1"},
                 {"A message that need not wait is delivered.", "Hadzilacos and Toueg 1994"}},
       .parameters =
-          {{"members", 2, 8, 3, "", "processes p1, p2, …"},
-           {"operations", 0, 60, 10, "", "broadcasts drawn from the seed"},
+          {{"members", 2, 8, 3, "", "number of processes p1, p2, …"},
+           {"operations", 0, 60, 10, "", "number of random broadcasts"},
            {"guarantee", 0, 3, 0, "", "strength", {"causal", "fifo", "reliable", "best_effort"}}},
       .properties = {{"no_creation", PropertyKind::safety, "Only what was broadcast is delivered."},
-                     {"no_duplicate", PropertyKind::safety, "Nobody delivers a message twice."},
+                     {"no_duplicate", PropertyKind::safety, "No member delivers a message twice."},
                      {"fifo_order", PropertyKind::safety,
                       "Messages of one origin are delivered in the order in which it sent them."},
                      {"causal_order", PropertyKind::safety,
-                      "Nobody delivers a message without what came before it."},
+                      "No member delivers a message before its causal predecessors."},
                      {"validity", PropertyKind::liveness,
-                      "What a member that never crashed broadcasts, all such members deliver."},
+                      "If a correct member (one that never crashes) broadcasts a message, all "
+                      "correct members deliver it."},
                      {"agreement", PropertyKind::liveness,
-                      "What one member that never crashed delivers, all such members deliver."}},
+                      "If a correct member delivers a message, all correct members deliver it."}},
       .scenarios = broadcast_scenarios(),
       .make = make_broadcast,
       .check = check_broadcast};

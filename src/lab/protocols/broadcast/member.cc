@@ -109,7 +109,7 @@ void Member::deliver_what_may(Effects& effects) {
   }
   if (!waiting_.empty()) {
     effects.at(guarantee_ == Guarantee::fifo ? Step::in_order : Step::after_causes);
-    effects.note("wait", waiting_.back().value + " has to wait for what came before it");
+    effects.note("wait", waiting_.back().value + " waits for its predecessors");
   }
 }
 

@@ -35,19 +35,24 @@ std::vector<Scenario> chain_scenarios() {
   return {
       {.name = "writes",
        .kind = ScenarioKind::normal,
-       .title = "Writes go from the head to the tail, which answers them, and the reads",
+       .title = "Writes flow from the head to the tail, which acknowledges them and serves reads",
        .set = {{"time_limit", "700"}},
        .inputs = {write(225, "c1", "x"), write(325, "c1", "y"), read(525, "c1")}},
       link_lost("lost_head",
-                "The head dies behind a write: the tail answers it, the middle is head",
+                "The head crashes after forwarding a write: the tail acknowledges it, and the "
+                "middle becomes head",
                 "crash n1 at 445ms"),
-      link_lost("lost_middle", "The middle dies with a write: the head sends it to the tail itself",
-                "crash n2 at 453ms"),
-      link_lost("lost_tail", "The tail dies with a write: it is answered when the middle is tail",
+      link_lost(
+          "lost_middle",
+          "The middle crashes with a write in flight: the head resends it directly to the tail",
+          "crash n2 at 453ms"),
+      link_lost("lost_tail",
+                "The tail crashes with a write in flight: it is acknowledged when the middle "
+                "becomes tail",
                 "crash n3 at 468ms"),
       {.name = "new_tail",
        .kind = ScenarioKind::famous_fix,
-       .title = "A link that was left out comes back, catches up and becomes the tail",
+       .title = "A removed node restarts, catches up and becomes the tail",
        .set = {{"time_limit", "2400"}},
        .inputs = rejoining(),
        .interventions = {"crash n2 at 350ms", "restart n2 at 1350ms"}},
@@ -60,7 +65,7 @@ std::vector<Scenario> chain_scenarios() {
        .expect = {{"invariants", Verdict::violated}}},
       {.name = "no_directory",
        .kind = ScenarioKind::famous_failure,
-       .title = "Without the directory the chain serves as it stands, but cannot close",
+       .title = "Without the directory the chain keeps serving, but cannot remove a failed node",
        .set = {{"time_limit", "1500"}},
        .inputs = {write(225, "c1", "x"), write(425, "c1", "y")},
        .interventions = {"crash directory at 150ms", "crash n3 at 350ms"},
@@ -75,26 +80,25 @@ const Declaration& chain() {
   static const Declaration kDeclaration = appointed::declare(
       {.name = "chain",
        .title = "Chain replication",
-       .summary =
-           "Writes enter at the head and are answered at the tail; an engine of the product.",
+       .summary = "Writes enter at the head and are acknowledged at the tail; a production engine.",
        .steps =
-           {{"The directory records the links of the chain in their order, and an epoch. It "
-             "takes a change only over the record before it.",
+           {{"The directory records the order of the chain and an epoch. It changes the "
+             "configuration only by compare-and-swap.",
              kPaper},
-            {"The head puts a write into its log. Each link passes on what is on its disk, and "
-             "tells the head, which sends again what was lost on the way.",
+            {"The head appends a write to its log. Each node forwards what is durable and reports "
+             "to the head, which resends lost entries.",
              kPaper},
-            {"What the tail has stored is on every disk: it answers. The head learns it a hop "
-             "later, and answers as well.",
+            {"A write that the tail has stored is on every disk, so the tail acknowledges it. The "
+             "head learns this one hop later and acknowledges too.",
              kPaper},
-            {"The tail answers reads while it has a lease, which the head grants with its "
-             "heartbeats; else the head does.",
+            {"The tail serves reads while it has a lease, which the head grants with its "
+             "heartbeats; otherwise the head serves them.",
              kDesign},
-            {"The head asks to close the chain around a silent link, and to add a node that has "
+            {"The head asks the directory to remove a silent node, and to add a node that has "
              "caught up as the new tail.",
              kPaper},
-            {"A link that hears no head asks for the next epoch, the first link first. When that "
-             "is recorded and its promise is over, it is the head.",
+            {"A node that stops hearing from the head requests the next epoch, in chain order. It "
+             "becomes head when that is recorded and the lease it granted has expired.",
              kDesign}},
        .parameters = appointed::shard_parameters(3, {}, {"counts_at_once"}),
        .scenarios = chain_scenarios(),

@@ -90,7 +90,7 @@ std::string words_of(const model::Appointment& appointment) {
 
 std::string place_in(const model::Appointment& appointment, model::NodeId node) {
   if (!appointment.names(node)) {
-    return "does not count";
+    return "not in sync";
   }
   if (!is_chain(appointment)) {
     return node == appointment.primary ? "primary" : "backup";

@@ -77,7 +77,7 @@ void check_reads(const Record& record, Judge& judge) {
     for (const RecordEvent* write : writes) {
       if (write->id < at && std::ranges::find(values, write->fields["value"]) == values.end()) {
         judge.violated("fresh_reads", {write->id, at, read->id},
-                       fmt::format("{} was written before {} asked, which does not see it",
+                       fmt::format("{} was written before {} began a read that does not return it",
                                    write->fields.text("value"), record.name_of(read->process)));
       }
     }
@@ -97,7 +97,7 @@ void check_durability(const Record& record, Judge& judge) {
     const auto at = applied.find(request);
     if (at == applied.end() || at->second > event->id) {
       judge.violated("durability", {event->id},
-                     fmt::format("{} was told that {} is written, and nobody had applied it",
+                     fmt::format("{} got an acknowledgement for {}, which no node had applied",
                                  record.name_of(event->process), event->fields.text("value")));
     }
   }
@@ -110,23 +110,21 @@ void check(const RunContext&, const Record& record, Judge& judge) {
 }
 
 std::vector<std::string_view> assumptions() {
-  return {
-      "Processes crash and come back with their stable storage; none lies.",
-      "Messages may be lost, duplicated, late and out of order, never corrupted.",
-      "Safety of the log needs no clock. Leases of the leader need clocks whose rates differ by "
-      "at most one per cent."};
+  return {"Processes crash and restart with their stable storage; there are no Byzantine faults.",
+          "Messages may be lost, duplicated, delayed and reordered, but not corrupted.",
+          "Log safety needs no clock. Leader leases need clocks whose rates differ by at most one "
+          "per cent."};
 }
 
 std::vector<Property> properties() {
-  return {
-      {"invariants", PropertyKind::safety,
-       "What the engine promises inwardly holds after every step (its invariants.h)."},
-      {"same_order", PropertyKind::safety, "All nodes apply the same entries in one order."},
-      {"one_leader", PropertyKind::safety, "A term, ballot or epoch has one leader."},
-      {"fresh_reads", PropertyKind::safety,
-       "A read shows every write that was acknowledged before it was asked."},
-      {"durability", PropertyKind::safety, "A write that a client was told of has been applied."},
-      {"progress", PropertyKind::liveness, "Every write and read that a client wants is done."}};
+  return {{"invariants", PropertyKind::safety,
+           "The engine's internal invariants hold after every step."},
+          {"same_order", PropertyKind::safety, "All nodes apply the same entries in one order."},
+          {"one_leader", PropertyKind::safety, "A term, ballot or epoch has at most one leader."},
+          {"fresh_reads", PropertyKind::safety,
+           "A read returns every write that was acknowledged before the read began."},
+          {"durability", PropertyKind::safety, "Every acknowledged write has been applied."},
+          {"progress", PropertyKind::liveness, "Every client read and write completes."}};
 }
 
 }  // namespace
@@ -166,23 +164,24 @@ Parameter bug_parameter(std::vector<std::string_view> bugs) {
   bugs.insert(bugs.begin(), "none");
   return {.name = "bug",
           .max = static_cast<std::int64_t>(bugs.size()) - 1,
-          .doc = "planted into the engine, to show the checker at work",
+          .doc = "bug to plant in the engine, to show that the checker finds it",
           .choices = std::move(bugs)};
 }
 
 std::vector<Parameter> cluster_parameters(std::vector<std::string_view> bugs) {
-  return {{"nodes", 1, 7, 3, "", "processes n1, n2, …"},
-          {"clients", 1, 3, 1, "", "processes c1, c2, …"},
-          {"heartbeat", 10, 1000, 100, "ms", "between the heartbeats of a leader"},
-          {"election_min", 50, 5000, 500, "ms", "the shortest election time-out"},
-          {"election_max", 50, 10'000, 800, "ms", "the longest election time-out"},
-          {"lease", 10, 5000, 250, "ms", "promise of the voters to a leader"},
-          {"clock_n1", -90, 100, 0, "%", "how much too fast the clock of n1 is"},
-          {"clock_n2", -90, 100, 0, "%", "how much too fast the clock of n2 is"},
-          {"clock_n3", -90, 100, 0, "%", "how much too fast the clock of n3 is"},
-          {"patience", 50, 10'000, 400, "ms", "a client asks the next node after so long"},
-          {"voters", 0, 7, 0, "", "n1, … that vote at first, if not all; the others wait"},
-          {"keep", 0, 100, 0, "", "entries in a log before a snapshot takes their place; 0 = all"},
+  return {{"nodes", 1, 7, 3, "", "number of nodes n1, n2, …"},
+          {"clients", 1, 3, 1, "", "number of processes c1, c2, …"},
+          {"heartbeat", 10, 1000, 100, "ms", "interval between the leader's heartbeats"},
+          {"election_min", 50, 5000, 500, "ms", "minimum election timeout"},
+          {"election_max", 50, 10'000, 800, "ms", "maximum election timeout"},
+          {"lease", 10, 5000, 250, "ms", "duration of the leader lease"},
+          {"clock_n1", -90, 100, 0, "%", "clock drift of n1; positive is fast"},
+          {"clock_n2", -90, 100, 0, "%", "clock drift of n2; positive is fast"},
+          {"clock_n3", -90, 100, 0, "%", "clock drift of n3; positive is fast"},
+          {"patience", 50, 10'000, 400, "ms", "timeout after which a client tries the next node"},
+          {"voters", 0, 7, 0, "",
+           "number of initial voters n1, …, if not all nodes; the others wait to be added"},
+          {"keep", 0, 100, 0, "", "log entries between snapshots; 0 = never compact the log"},
           bug_parameter(std::move(bugs))};
 }
 
@@ -232,7 +231,7 @@ Declaration declare(Declaration engine) {
 Scenario reads_by_lease() {
   return {.name = "reads",
           .kind = ScenarioKind::normal,
-          .title = "A leader answers reads by its lease, without asking anybody",
+          .title = "The leader serves reads under its lease, without contacting other nodes",
           .set = {{"time_limit", "1500"}},
           .inputs = {campaign(10, "n1"), write(200, "c1", "x"), read(400, "c1"), read(500, "c1")}};
 }
@@ -240,7 +239,7 @@ Scenario reads_by_lease() {
 Scenario no_majority(std::string_view name) {
   return {.name = name,
           .kind = ScenarioKind::famous_failure,
-          .title = "Two of three nodes are down: the leader gives up, nothing is written",
+          .title = "Two of three nodes are down: the leader steps down, and nothing is written",
           .inputs = {campaign(10, "n1"), write(200, "c1", "x"), write(500, "c1", "y")},
           .interventions = {"crash n2 at 400ms", "crash n3 at 400ms"},
           .expect = {{"progress", Verdict::open}}};

@@ -108,7 +108,8 @@ void NodeProcess::on(const Started&, base::Instant now, Effects& out) {
   }
 }
 
-void NodeProcess::reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now, Effects& out) {
+void NodeProcess::reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now,
+                              Effects& out) {
   if (config != nullptr) {
     drive(protocol::AppointmentKnown{std::move(config)}, now, out);
   }
@@ -197,7 +198,7 @@ void NodeProcess::take_changes(Effects& out) {
   for (const protocol::RequestFailed& each : effects_.failed) {
     if (changes_.erase(each.id) != 0) {
       out.note("refusal", each.code == base::ErrorCode::unknown_outcome
-                              ? "cannot tell what becomes of the change"
+                              ? "the outcome of the change is unknown"
                               : fmt::format("refuses the change: {}", base::name_of(each.code)));
     }
   }
@@ -246,7 +247,7 @@ void NodeProcess::on_read(ProcessId client, const Fields& fields, base::Instant 
   options_.watch->invariants->observe_read_asked(node_, id);
   if (is_tail_with_lease || engine_->lease_covers(now)) {
     out.at(options_.spec->read_step);
-    out.note("lease", "answers by its lease");
+    out.note("lease", "reads under its lease");
     options_.watch->invariants->observe_read_ready(node_, id, status.commit);
     ready_.push_back({client, number, status.commit});
     answer_reads(out);
@@ -512,7 +513,7 @@ bool NodeProcess::give_up_if_parted(Effects& out) {
   out.erase("hard_state");
   out.at(options_.spec->parted_step);
   const std::string text =
-      fmt::format("reports {} as lost, and deletes its copy", Value(lost).render());
+      fmt::format("reports {} as lost, and deletes its replica", Value(lost).render());
   out.output("lost", {{"values", std::move(lost)}}, text);
   return true;
 }
@@ -526,14 +527,14 @@ void NodeProcess::watch(base::Instant now, Effects& out) {
   if (violation && !all.is_told) {
     all.is_told = true;
     out.at(0);
-    out.output("invariant", {{"text", *violation}}, "broken here: " + *violation);
+    out.output("invariant", {{"text", *violation}}, "invariant violated: " + *violation);
   }
 }
 
 void NodeProcess::show(Effects& out) {
   const protocol::ProtocolStatus status = engine_->status();
   out.show("role", primary_backup_ ? primary_backup_->label(status.role)
-                                  : std::string(kRoles.at(static_cast<std::size_t>(status.role))));
+                                   : std::string(kRoles.at(static_cast<std::size_t>(status.role))));
   out.show(std::string(options_.spec->term_name), name_of_term(*options_.spec, status.term));
   out.show("state", Value(state_).render());
   LogView log{.first = compacted_.value() + 1,

@@ -95,7 +95,8 @@ class NodeProcess final : public Process {
   void apply_one(model::LogIndex index, Effects& out);
   void send(const protocol::Message& message, const Payloads& payloads, Effects& out);
   void answer_write(ProcessId client, std::int64_t number, Effects& out);
-  void reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now, Effects& out);
+  void reconfigure(std::shared_ptr<const model::Appointment> config, base::Instant now,
+                   Effects& out);
   // node_snapshot.cc
   void recover_snapshot(const Storage& storage, protocol::Recovered& recovered);
   void compact(Effects& out);

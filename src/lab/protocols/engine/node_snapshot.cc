@@ -79,7 +79,7 @@ void NodeProcess::compact(Effects& out) {
   }
   out.at(options_.spec->snapshot_step);
   out.note("snapshot",
-           fmt::format("writes a snapshot in place of its log up to entry {}", applied_.value()));
+           fmt::format("compacts its log into a snapshot up to entry {}", applied_.value()));
   out.write(kStored, stored_of(snapshot()));
   for (auto it = log_.begin(); it != log_.end() && it->first <= applied_; ++it) {
     out.erase(key_of(it->first));
@@ -117,7 +117,7 @@ void NodeProcess::finish_snapshots(WriteToken token, base::Instant now, Effects&
   requests_.erase(requests_.begin(), requests_.upper_bound(meta.index));
   out.at(options_.spec->snapshot_step);
   out.output("installed", {{"index", meta.index.value()}},
-             fmt::format("has the snapshot up to entry {}", meta.index.value()));
+             fmt::format("installs the snapshot up to entry {}", meta.index.value()));
   out.send(staged_from_, "snapshot_done", {{"index", meta.index.value()}, {"ok", 1}});
   drive(protocol::SnapshotInstalled{meta}, now, out);
 }

@@ -60,7 +60,7 @@ bool PrimaryBackupRole::take_tail_reply(model::LogIndex index, model::Term term)
 // The configured primary does not lead until the lease that it granted to its predecessor expires.
 std::string PrimaryBackupRole::label(protocol::Role role) const {
   if (known_ == nullptr) {
-    return "not told yet";
+    return "unconfigured";
   }
   if (known_->primary == node_ && role != protocol::Role::leader) {
     return "waits";

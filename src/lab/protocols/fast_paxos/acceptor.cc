@@ -142,9 +142,10 @@ void Acceptor::on_vote(ProcessId from, const Vote& vote, Effects& effects) {
       is_collision(votes, cast_)) {
     const std::string value = pick(votes).value();
     effects.at(Step::uncoordinated);
-    effects.note("collision", fmt::format("no value can win round {} any more: takes the votes for "
-                                          "promises and picks {}",
-                                          vote.round, value));
+    effects.note(
+        "collision",
+        fmt::format("no value can win round {} any more: treats the votes as promises and picks {}",
+                    vote.round, value));
     vote_for(next, value, effects);
   }
 }

@@ -99,12 +99,12 @@ void Coordinator::on_promise(ProcessId from, const Fields& fields, Effects& effe
   }
   effects.at(Step::choose_value);
   if (const auto value = pick(promises_); value.has_value()) {
-    effects.note("pick", fmt::format("the votes that it was told of make it propose {}", *value));
+    effects.note("pick", fmt::format("the reported votes force it to propose {}", *value));
     propose(*value, effects);
   } else if (cast_.is_fast(round_)) {
     phase_ = Phase::proposed;
     effects.at(Step::open);
-    effects.note("open", "nobody has voted: opens the round for the values of all");
+    effects.note("open", "no votes reported: opens the round for any value");
     for (std::uint32_t i = 0; i < cast_.acceptors; ++i) {
       effects.send(cast_.acceptor(i), "any", {{"round", round_}});
     }
@@ -140,14 +140,14 @@ void Coordinator::on_vote(ProcessId from, const Fields& fields, Effects& effects
 void Coordinator::on_collision(const Votes& votes, Effects& effects) {
   if (cast_.recovery == Recovery::start_over) {
     effects.at(Step::fall_back);
-    effects.note("collision", "no value can win this round any more: begins another one");
+    effects.note("collision", "no value can win this round any more: begins a new round");
     begin_next(effects);
   } else if (cast_.recovery == Recovery::coordinated) {
     effects.at(Step::coordinated);
     ++round_;
     const std::string value = pick(votes).value();
-    effects.note("collision", fmt::format("no value can win this round any more: takes the votes "
-                                          "for promises and proposes {} in round {}",
+    effects.note("collision", fmt::format("no value can win this round any more: treats the votes "
+                                          "as promises and proposes {} in round {}",
                                           value, round_));
     effects.write("round", round_);
     effects.show("round", fmt::format("{}, classic", round_));

@@ -17,7 +17,7 @@ base::Status validate(const Parameters& parameters) {
     if (parameters[name] >= parameters["acceptors"]) {
       return base::fail(base::ErrorCode::invalid_argument,
                         fmt::format("{} is {}, but with {} acceptors it must be from 0 to {}: a "
-                                    "quorum is the acceptors without so many",
+                                    "quorum is all acceptors minus this number",
                                     name, parameters[name], parameters["acceptors"],
                                     parameters["acceptors"] - 1));
     }
@@ -63,7 +63,7 @@ std::vector<Scenario> round_scenarios() {
   return {
       {.name = "fast_round",
        .kind = ScenarioKind::normal,
-       .title = "Nobody competes: two message delays from the client's value to the decision",
+       .title = "No contention: two message delays from the client's value to the decision",
        .set = even(),
        .inputs = one_value_wanted()},
       {.name = "acceptor_down",
@@ -87,7 +87,8 @@ std::vector<Scenario> round_scenarios() {
        .expect = {{"termination", Verdict::open}}},
       {.name = "lossy",
        .kind = ScenarioKind::normal,
-       .title = "A tenth of the messages is lost, two values compete: slower, and still one value",
+       .title =
+           "A tenth of the messages are lost and two values compete: slower, but still one value",
        .set = {{"loss", "10"}, {"duplicate", "10"}, {"time_limit", "30000"}},
        .inputs = two_values_wanted()},
   };
@@ -97,40 +98,42 @@ std::vector<Scenario> collision_scenarios() {
   return {
       {.name = "collision",
        .kind = ScenarioKind::famous_fix,
-       .title = "Two values collide: the coordinator takes the votes for promises and decides",
+       .title = "Two values collide: the coordinator treats the votes as promises and decides",
        .set = even(),
        .inputs = two_values_wanted(),
        .interventions = halves()},
       {.name = "collision_start_over",
        .kind = ScenarioKind::normal,
-       .title = "The same with a whole new round: two message delays more",
+       .title = "The same with a complete new round: two more message delays",
        .set = even({{"recovery", "start_over"}}),
        .inputs = two_values_wanted(),
        .interventions = halves()},
       {.name = "collision_stuck",
        .kind = ScenarioKind::famous_failure,
-       .title = "They collide when the coordinator is dead: nobody can win, nobody decides",
+       .title = "The values collide while the coordinator is down: neither can win, and nothing is "
+                "decided",
        .set = even(),
        .inputs = two_values_wanted(),
        .interventions = halves({"crash c1 at 50ms"}),
        .expect = {{"termination", Verdict::open}}},
       {.name = "collision_uncoordinated",
        .kind = ScenarioKind::famous_fix,
-       .title = "The same, but the acceptors hear each other and all pick the same value",
+       .title = "The same, but the acceptors exchange votes and all pick the same value",
        .set = even({{"recovery", "uncoordinated"}}),
        .inputs = two_values_wanted(),
        .interventions = halves({"crash c1 at 50ms"})},
       {.name = "late_value",
        .kind = ScenarioKind::normal,
-       .title = "A third vote would make red win round 1, but it comes to an acceptor that has "
-                "promised round 4: too late",
+       .title =
+           "A third vote would make red win round 1, but the acceptor has already promised round 4",
        .set = even(),
        .inputs = {propose(100, "p1", "red"), propose(100, "p2", "blue")},
        .interventions = {"delay p1.a4.propose.1 5ms", "delay p1.a3.propose.1 170ms",
                          "drop p2.a3.propose.1", "drop c1.a1.prepare.2"}},
       {.name = "second_coordinator",
        .kind = ScenarioKind::normal,
-       .title = "They collide when the first coordinator is dead: the second one starts over",
+       .title = "The values collide while the first coordinator is down: the second coordinator "
+                "starts over",
        .set = even({{"coordinators", "2"}}),
        .inputs = two_values_wanted(),
        .interventions = halves({"crash c1 at 50ms"})},
@@ -142,7 +145,7 @@ std::vector<Scenario> quorum_scenarios() {
       {.name = "majority_is_too_small",
        .kind = ScenarioKind::famous_failure,
        .title = "Three of five as a fast quorum: the coordinator cannot tell which value has won, "
-                "and another one is chosen as well",
+                "and a second value is chosen",
        .set = even({{"acceptors", "5"}, {"f", "2"}, {"e", "2"}}),
        .inputs = two_values_wanted(),
        .interventions = unheard_majority(),
@@ -179,52 +182,52 @@ const Declaration& fast_paxos() {
       .title = "Fast Paxos",
       .family = "agreement",
       .summary =
-          "Clients send their values straight to the acceptors: a message delay less, larger "
-          "quorums, and collisions to recover from.",
+          "Clients send values directly to the acceptors: one message delay fewer, at the cost of "
+          "larger quorums and collision recovery.",
       .assumptions = one_value::assumptions(),
-      .steps = {{"A coordinator asks the acceptors for promises of a round, for the first one "
-                 "before anybody wants anything.",
-                 "Fast Paxos, section 2.2 (phase 1a) and section 3"},
-                {"An acceptor that has promised no higher round promises, and tells its latest "
-                 "vote.",
-                 "Fast Paxos, section 2.2 (phase 1b)"},
-                {"With promises of a quorum, none of which tells a vote, the coordinator opens a "
-                 "fast round: accept any value.",
-                 "Fast Paxos, section 3 (phase 2a)"},
-                {"A proposer sends its value to the acceptors; each votes for the first that comes "
-                 "to it, once a round. In a classic round they vote for the coordinator's value.",
-                 "Fast Paxos, section 3 (phase 2b)"},
-                {"A value with the votes of a quorum of its round is chosen: n − e acceptors in a "
-                 "fast round, n − f in a classic one.",
-                 "Fast Paxos, section 3 (quorums)"},
-                {"A later round proposes, of the latest votes of a quorum, the value that a fast "
-                 "quorum may have voted for; if there is none, any.",
-                 "Fast Paxos, section 3 (the rule for phase 2a, O4)"},
-                {"Coordinated recovery: after a collision the coordinator takes the votes for "
-                 "promises of the next round and proposes in it at once.",
-                 "Fast Paxos, section 3 (coordinated recovery)"},
-                {"Uncoordinated recovery: the acceptors tell each other their votes, and each "
-                 "votes in the next fast round for what the rule picks.",
-                 "Fast Paxos, section 3 (uncoordinated recovery)"},
-                {"Without a decision for a time, a coordinator begins a classic round from phase "
-                 "1, after a random time if it is not the first.",
-                 "Fast Paxos, sections 2.3 and 3 (progress)"}},
-      .parameters = {{"proposers", 1, 5, 2, "", "processes p1, p2, …"},
-                     {"coordinators", 1, 3, 1, "", "processes c1, c2, …"},
-                     {"acceptors", 1, 9, 4, "", "processes a1, a2, …"},
+      .steps =
+          {{"A coordinator asks the acceptors to promise a round; for the first round it does so "
+            "before any value is proposed.",
+            "Fast Paxos, section 2.2 (phase 1a) and section 3"},
+           {"An acceptor that has promised no higher round promises, and reports its latest vote.",
+            "Fast Paxos, section 2.2 (phase 1b)"},
+           {"If a quorum promises and reports no vote, the coordinator opens a fast round: accept "
+            "any value.",
+            "Fast Paxos, section 3 (phase 2a)"},
+           {"A proposer sends its value to the acceptors; each votes once per round, for the first "
+            "value that it receives. In a classic round they vote for the coordinator's value.",
+            "Fast Paxos, section 3 (phase 2b)"},
+           {"A value with the votes of a quorum of its round is chosen: n − e acceptors in a "
+            "fast round, n − f in a classic one.",
+            "Fast Paxos, section 3 (quorums)"},
+           {"A later round looks at the latest votes of a quorum and proposes the value that a "
+            "fast quorum may have voted for, or any value if there is none.",
+            "Fast Paxos, section 3 (the rule for phase 2a, O4)"},
+           {"Coordinated recovery: after a collision the coordinator treats the votes as promises "
+            "for the next round and proposes in it at once.",
+            "Fast Paxos, section 3 (coordinated recovery)"},
+           {"Uncoordinated recovery: the acceptors exchange their votes, and each votes in the "
+            "next fast round for the value that the rule picks.",
+            "Fast Paxos, section 3 (uncoordinated recovery)"},
+           {"After a timeout without a decision, a coordinator begins a classic round from phase "
+            "1; all but the first coordinator add a random backoff.",
+            "Fast Paxos, sections 2.3 and 3 (progress)"}},
+      .parameters = {{"proposers", 1, 5, 2, "", "number of processes p1, p2, …"},
+                     {"coordinators", 1, 3, 1, "", "number of processes c1, c2, …"},
+                     {"acceptors", 1, 9, 4, "", "number of processes a1, a2, …"},
                      {"f", 0, 4, 1, "",
-                      "acceptors that a classic round may lack; safe if acceptors > 2 f"},
+                      "acceptor failures that a classic round tolerates; safe if acceptors > 2 f"},
                      {"e", 0, 4, 1, "",
-                      "acceptors that a fast round may lack; safe if acceptors > 2 e + f"},
+                      "acceptor failures that a fast round tolerates; safe if acceptors > 2 e + f"},
                      {"recovery",
                       0,
                       2,
                       1,
                       "",
-                      "what follows a collision",
+                      "how to recover from a collision",
                       {"start_over", "coordinated", "uncoordinated"}},
                      {"patience", 5, 10'000, 150, "ms",
-                      "a coordinator waits so long for a decision, a proposer twice as long"}},
+                      "coordinator's timeout for a decision; a proposer waits twice as long"}},
       .properties = one_value::properties(),
       .scenarios = fast_paxos_scenarios(),
       .validate = validate,

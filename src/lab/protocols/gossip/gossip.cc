@@ -46,7 +46,7 @@ void check_gossip(const RunContext&, const Record& record, Judge& judge) {
     if (!is_founded(record, *event, informed)) {
       judge.violated(
           "no_invention", {event->id},
-          fmt::format("{} knows an update that nobody told it", record.name_of(event->process)));
+          fmt::format("{} has an update that no node sent to it", record.name_of(event->process)));
     }
     informed.insert(event->process);
     learnings.push_back(event->id);
@@ -58,7 +58,7 @@ void check_gossip(const RunContext&, const Record& record, Judge& judge) {
   }
   const bool is_reached = ignorant == 0 || informed.empty();
   judge.eventually("everyone", is_reached, learnings,
-                   is_reached ? "everyone who is up knows the update"
+                   is_reached ? "every running node has the update"
                               : fmt::format("{} of {} nodes do not know the update", ignorant,
                                             record.processes.size()));
 }
@@ -81,7 +81,7 @@ constexpr std::array<const char*, 3> kExchanges{"push", "pull", "push-pull"};
 
 Plot convergence_plot(const RunContext& context, const Record& record) {
   Plot plot{.name = "convergence",
-            .title = "Who does not know, round by round, against theory without removal",
+            .title = "Nodes without the update in each round, compared with theory without removal",
             .x_label = "round",
             .y_label = "% of nodes"};
   const auto nodes = static_cast<double>(record.processes.size());
@@ -111,14 +111,14 @@ Plot convergence_plot(const RunContext& context, const Record& record) {
 void plot_gossip(const RunContext& context, const Record& record, std::vector<Plot>& plots) {
   plots.push_back(convergence_plot(context, record));
   Plot bytes{.name = "bytes",
-             .title = "Bytes that were sent, until everyone knew and after",
+             .title = "Bytes sent before and after all nodes had the update",
              .x_label = "kind",
              .y_label = "bytes",
              .bars = true,
-             .categories = {"updates", "questions and answers"}};
+             .categories = {"updates", "requests and replies"}};
   const auto learnings = outputs_of(record, "learns");
   const base::Instant last = learnings.empty() ? base::Instant() : learnings.back()->at;
-  bytes.series = {{.name = "until the last one learned", .points = {{0, 0}, {1, 0}}},
+  bytes.series = {{.name = "until all nodes had it", .points = {{0, 0}, {1, 0}}},
                   {.name = "after", .points = {{0, 0}, {1, 0}}}};
   for (const RecordMessage& message : record.messages) {
     const bool is_update = message.kind == "update";
@@ -137,29 +137,29 @@ std::vector<Scenario> gossip_scenarios() {
   return {
       {.name = "anti_entropy",
        .kind = ScenarioKind::normal,
-       .title = "Anti-entropy by push and pull: everyone compares with someone, round by round",
+       .title = "Push-pull anti-entropy: in each round, every node compares with a random peer",
        .inputs = {update()}},
       {.name = "direct_mail",
        .kind = ScenarioKind::normal,
-       .title = "Direct mail: one message to each, while nothing is lost",
+       .title = "Direct mail: one message to each node, and none is lost",
        .set = {{"method", "direct_mail"}},
        .inputs = {update()}},
       {.name = "mail_lost",
        .kind = ScenarioKind::famous_failure,
-       .title = "Direct mail with a lost letter: one node never knows",
+       .title = "Direct mail with a lost message: one node never gets the update",
        .set = {{"method", "direct_mail"}},
        .inputs = {update()},
        .interventions = {"drop n1.n5.update.1"},
        .expect = {{"everyone", Verdict::violated}}},
       {.name = "mail_repaired",
        .kind = ScenarioKind::famous_fix,
-       .title = "The same, with anti-entropy behind it",
+       .title = "The same, backed up by anti-entropy",
        .set = {{"method", "direct_mail"}, {"backup", "1"}},
        .inputs = {update()},
        .interventions = {"drop n1.n5.update.1"}},
       {.name = "rumour_dies",
        .kind = ScenarioKind::famous_failure,
-       .title = "A rumour that each tells once dies out before it is everywhere",
+       .title = "A rumour that each node sends once dies out before it reaches all nodes",
        .set = {{"method", "rumour"}, {"exchange", "push"}, {"stop_on", "blind"}, {"k", "1"}},
        .inputs = {update()},
        .expect = {{"everyone", Verdict::violated}}},
@@ -170,7 +170,7 @@ std::vector<Scenario> gossip_scenarios() {
        .inputs = {update()}},
       {.name = "partition",
        .kind = ScenarioKind::normal,
-       .title = "Half of the nodes are cut off for a while: anti-entropy catches up",
+       .title = "Half of the nodes are partitioned for a while: anti-entropy catches up",
        .set = {{"nodes", "6"}, {"rounds", "30"}},
        .inputs = {update()},
        .interventions = {"partition n1,n2,n3|n4,n5,n6 at 0ms until 600ms"}},
@@ -184,23 +184,23 @@ const Declaration& gossip() {
       .name = "gossip",
       .title = "Gossip",
       .family = "gossip",
-      .summary = "An update reaches all nodes by chance meetings, in about log n rounds.",
-      .assumptions = {"Processes crash and come back with the updates that they know.",
-                      "Messages may be lost, duplicated, late and out of order.",
-                      "Everyone knows everyone, and draws partners evenly."},
-      .steps =
-          {{"Direct mail: who makes an update sends it to all.", "Demers et al. 1987, section 1.2"},
-           {"Push: a node with a rumour sends it to a node that it draws.",
-            "Demers et al. 1987, section 1.4"},
-           {"Pull: a node asks a node that it draws, which answers with its rumour.",
-            "Demers et al. 1987, section 1.4"},
-           {"Who has told it in vain, k times or with chance 1/k a time, loses interest; blind: "
-            "every time counts.",
-            "Demers et al. 1987, section 1.4"},
-           {"Anti-entropy: every node compares with a drawn one, round by round, for ever.",
-            "Demers et al. 1987, section 1.3"}},
+      .summary = "An update reaches all nodes through random exchanges, in about log n rounds.",
+      .assumptions = {"Processes crash and restart with the updates that they know.",
+                      "Messages may be lost, duplicated, delayed and reordered.",
+                      "Every node knows all others and picks peers uniformly at random."},
+      .steps = {{"Direct mail: the node that makes an update sends it to all others.",
+                 "Demers et al. 1987, section 1.2"},
+                {"Push: a node with a rumour sends it to a random peer.",
+                 "Demers et al. 1987, section 1.4"},
+                {"Pull: a node asks a random peer, which replies with its rumour.",
+                 "Demers et al. 1987, section 1.4"},
+                {"A node loses interest after k unnecessary sends, or with probability 1/k after "
+                 "each; in the blind variant every send counts.",
+                 "Demers et al. 1987, section 1.4"},
+                {"Anti-entropy: in every round, each node compares its state with a random peer.",
+                 "Demers et al. 1987, section 1.3"}},
       .parameters =
-          {{"nodes", 2, 40, 16, "", "n1, n2, …"},
+          {{"nodes", 2, 40, 16, "", "number of nodes n1, n2, …"},
            {"method",
             0,
             2,
@@ -208,7 +208,7 @@ const Declaration& gossip() {
             "",
             "how the update spreads",
             {"direct_mail", "rumour", "anti_entropy"}},
-           {"exchange", 0, 2, 2, "", "who sends what it knows", {"push", "pull", "push_pull"}},
+           {"exchange", 0, 2, 2, "", "direction of an exchange", {"push", "pull", "push_pull"}},
            {"stop_on",
             0,
             1,
@@ -221,18 +221,18 @@ const Declaration& gossip() {
             1,
             0,
             "",
-            "after k times, or each time with chance 1/k",
+            "lose interest after k sends, or with probability 1/k after each",
             {"counter", "coin"}},
-           {"k", 1, 20, 2, "", "of losing interest"},
+           {"k", 1, 20, 2, "", "threshold for losing interest"},
            {"backup", 0, 1, 0, "", "1: the second half of the rounds is anti-entropy"},
-           {"rounds", 1, 100, 20, "", "then the run ends"},
-           {"interval", 10, 10'000, 50, "ms", "from round to round"},
-           {"size", 1, 100'000, 100, "bytes", "of the update, for the plot"}},
+           {"rounds", 1, 100, 20, "", "number of rounds before the run ends"},
+           {"interval", 10, 10'000, 50, "ms", "interval between rounds"},
+           {"size", 1, 100'000, 100, "bytes", "size of the update, for the plot"}},
       .defaults = {{"time_limit", "10000"}},
-      .properties = {{"no_invention", PropertyKind::safety,
-                      "Who knows the update made it, or was told by one who knew."},
-                     {"everyone", PropertyKind::liveness,
-                      "Everyone who is up comes to know the update."}},
+      .properties =
+          {{"no_invention", PropertyKind::safety,
+            "A node that has the update either made it or received it from a node that had it."},
+           {"everyone", PropertyKind::liveness, "Every running node eventually has the update."}},
       .scenarios = gossip_scenarios(),
       .make = make_gossip,
       .check = check_gossip,

@@ -95,7 +95,7 @@ void Node::learn(const char* how, Effects& effects) {
   is_hot_ = method_ == Method::rumour;
   effects.write("update", 1);
   effects.output("learns", {}, how);
-  effects.show("update", is_hot_ ? "knows it, and tells it" : "knows it");
+  effects.show("update", is_hot_ ? "spreads the update" : "has the update");
 }
 
 void Node::tire(bool is_wasted, Effects& effects) {
@@ -107,7 +107,7 @@ void Node::tire(bool is_wasted, Effects& effects) {
     is_hot_ = false;
     effects.at(Step::lose_interest);
     effects.note("tired", "loses interest in the rumour");
-    effects.show("update", "knows it");
+    effects.show("update", "has the update");
   }
 }
 

@@ -92,14 +92,16 @@ Plot::Series theory(std::string name, double (*rounds)(double)) {
 }
 
 std::vector<Plot> make_sweep(const std::vector<Parameter>& declared) {
-  Plot rounds{.name = "rounds_by_nodes",
-              .title = "Rounds of anti-entropy until all of n nodes know, against theory",
-              .x_label = "log₂ n (2 to 256 nodes)",
-              .y_label = "rounds"};
-  Plot bytes{.name = "bytes_by_nodes",
-             .title = fmt::format("Bytes a node until then, of an update of {} bytes", kSweepBytes),
-             .x_label = "log₂ n (2 to 256 nodes)",
-             .y_label = "bytes"};
+  Plot rounds{
+      .name = "rounds_by_nodes",
+      .title = "Anti-entropy rounds until all n nodes have the update, compared with theory",
+      .x_label = "log₂ n (2 to 256 nodes)",
+      .y_label = "rounds"};
+  Plot bytes{
+      .name = "bytes_by_nodes",
+      .title = fmt::format("Bytes per node until then, for an update of {} bytes", kSweepBytes),
+      .x_label = "log₂ n (2 to 256 nodes)",
+      .y_label = "bytes"};
   for (std::size_t i = 0; i < kNames.size(); ++i) {
     rounds.series.push_back({.name = kNames.at(i)});
     bytes.series.push_back({.name = kNames.at(i)});

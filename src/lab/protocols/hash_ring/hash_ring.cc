@@ -87,9 +87,9 @@ void check_movement(const Record& record, std::vector<Change> changes, double ke
     const double due =
         std::max(due_of(change.before, change.node), due_of(change.after, change.node));
     if (moved > due + 0.05) {
-      judge.violated(
-          "minimal_movement", change.events,
-          fmt::format("{:.0f} % of the keys move; {:.0f} % is due", moved * 100, due * 100));
+      judge.violated("minimal_movement", change.events,
+                     fmt::format("{:.0f} % of the keys move; the fair share is {:.0f} %",
+                                 moved * 100, due * 100));
     }
   }
 }
@@ -157,11 +157,11 @@ void check_hash_ring(const RunContext& context, const Record& record, Judge& jud
     worst = std::max(worst, spread);
     if (spread > kSpreadMax) {
       judge.violated("balance", {holders.last.at(node)},
-                     fmt::format("{} has {} keys, {:.2f} times what its weight is due",
+                     fmt::format("{} has {} keys, {:.2f} times its fair share",
                                  record.name_of(node), its_keys, spread));
     }
   }
-  judge.held("balance", {}, fmt::format("the fullest node has {:.2f} times its due", worst));
+  judge.held("balance", {}, fmt::format("the fullest node has {:.2f} times its fair share", worst));
 }
 
 constexpr std::array<const char*, 3> kMethods{"modulo", "hashed tokens", "ring"};
@@ -169,7 +169,7 @@ constexpr std::int64_t kSample = 4000;
 
 Plot movement_plot() {
   Plot plot{.name = "movement",
-            .title = "Keys that move when one more node enters",
+            .title = "Keys that move when a node joins",
             .x_label = "nodes before",
             .y_label = "% of keys"};
   for (std::size_t method = 0; method < kMethods.size(); ++method) {
@@ -198,7 +198,7 @@ Plot movement_plot() {
 Plot balance_plot() {
   Plot plot{.name = "balance",
             .title = "The fullest of 10 nodes against the mean",
-            .x_label = "tokens of a node",
+            .x_label = "tokens per node",
             .y_label = "times the mean"};
   for (const Method method : {Method::hashed, Method::ring}) {
     Plot::Series series{.name = kMethods.at(static_cast<std::size_t>(method))};
@@ -252,38 +252,41 @@ std::vector<Scenario> hash_ring_scenarios() {
   return {
       {.name = "ring_enter",
        .kind = ScenarioKind::famous_fix,
-       .title = "The ring: a fifth node takes a fifth of the keys, the others exchange nothing",
+       .title =
+           "The ring: a fifth node takes a fifth of the keys, and no keys move between the others",
        .inputs = {set_weight(50, 5, 1)}},
       {.name = "modulo_enter",
        .kind = ScenarioKind::famous_failure,
-       .title = "hash mod n: a fifth node, and four keys of five move",
+       .title = "hash mod n: adding a fifth node moves four fifths of the keys",
        .set = {{"method", "modulo"}},
        .inputs = {set_weight(50, 5, 1)},
        .expect = {{"minimal_movement", Verdict::violated}}},
       {.name = "one_token",
        .kind = ScenarioKind::famous_failure,
-       .title = "One hashed token a node, as in the first paper's basic form: luck decides who has "
-                "how much",
+       .title =
+           "One hashed token per node, as in the basic form of the first paper: the load is uneven",
        .set = {{"method", "hashed"}, {"tokens", "1"}, {"nodes", "10"}},
        .inputs = {set_weight(50, 11, 1)},
        .expect = {{"balance", Verdict::violated}}},
       {.name = "many_tokens",
        .kind = ScenarioKind::famous_fix,
-       .title = "160 hashed tokens a node: nearly even",
+       .title = "160 hashed tokens per node: nearly even",
        .set = {{"method", "hashed"}},
        .inputs = {set_weight(50, 5, 1)}},
       {.name = "ring_leave",
        .kind = ScenarioKind::normal,
-       .title = "A node leaves the ring: its keys fall to many neighbours",
+       .title = "A node leaves the ring: its keys spread over many neighbours",
        .inputs = {set_weight(50, 2, 0)}},
       {.name = "weights",
        .kind = ScenarioKind::normal,
-       .title = "A node of weight 3 has three times as much, and gives up half when it is 1",
+       .title = "A node of weight 3 holds three times as many keys, and gives up half of them at "
+                "weight 1",
        .set = {{"weight", "3"}},
        .inputs = {set_weight(50, 1, 1), set_weight(200, 5, 1)}},
       {.name = "two_changes",
        .kind = ScenarioKind::normal,
-       .title = "Two changes at once: nodes learn of them at different times, no key is doubled",
+       .title = "Two concurrent changes: nodes learn of them at different times, and no key is "
+                "duplicated",
        .inputs = {set_weight(50, 5, 1), set_weight(55, 2, 0)}},
   };
 }
@@ -295,20 +298,20 @@ const Declaration& hash_ring() {
       .name = "hash_ring",
       .title = "Consistent hashing",
       .family = "distribution",
-      .summary = "Which node has a key, so that a change of the nodes moves few of them.",
-      .assumptions = {"Every node learns of the changes, in their order; the network loses and "
-                      "doubles nothing.",
-                      "Keys are spread by a hash that nobody chooses keys against."},
+      .summary = "Assigns keys to nodes so that a membership change moves few keys.",
+      .assumptions = {"Every node learns of the changes in order; the network neither loses nor "
+                      "duplicates messages.",
+                      "Keys are spread by a hash and are not chosen by an adversary."},
       .steps = {{"A key's hash is a position; its owner is the node of the first token clockwise.",
                  "Karger et al. 1997, section 4"},
-                {"A node enters, leaves, or changes its weight: everybody is told.",
+                {"A node joins, leaves or changes its weight, and all nodes are notified.",
                  "DeCandia et al. 2007 (Dynamo), sections 4.2 and 4.8"},
-                {"Each node computes the owners anew and hands over what is not its own any more.",
+                {"Each node recomputes the owners and hands over the keys that it no longer owns.",
                  "DeCandia et al. 2007 (Dynamo), section 4.9"},
                 {"The new owner takes the keys.", "DeCandia et al. 2007 (Dynamo), section 4.9"}},
       .parameters = {{"nodes", 1, 12, 4, "",
-                      "that take part at first: n1, n2, …; one more may enter"},
-                     {"keys", 1, 2000, 600, "", "numbered from 0"},
+                      "number of initial nodes n1, n2, …; one more may join"},
+                     {"keys", 1, 2000, 600, "", "number of keys, numbered from 0"},
                      {"method",
                       0,
                       2,
@@ -316,15 +319,15 @@ const Declaration& hash_ring() {
                       "",
                       "hash mod n, hashed tokens, or the product's ring",
                       {"modulo", "hashed", "ring"}},
-                     {"tokens", 1, 500, 160, "", "per unit of weight"},
-                     {"weight", 1, 10, 1, "", "of n1; the others have 1"}},
+                     {"tokens", 1, 500, 160, "", "tokens per unit of weight"},
+                     {"weight", 1, 10, 1, "", "weight of n1; the others have weight 1"}},
       .defaults = {},
       .properties = {{"one_owner", PropertyKind::safety, "No key is at two nodes at once."},
                      {"minimal_movement", PropertyKind::safety,
-                      "A change moves no more keys than the node is due, give or take 5 % of all, "
-                      "and none between two other nodes."},
+                      "A change moves at most the node's fair share, within 5 % of all keys, and "
+                      "no keys between other nodes."},
                      {"balance", PropertyKind::safety,
-                      "In the end no node has more than 1.3 times what its weight is due."},
+                      "In the end no node has more than 1.3 times the fair share for its weight."},
                      {"settled", PropertyKind::liveness, "In the end every key is at a node."}},
       .scenarios = hash_ring_scenarios(),
       .make = make_hash_ring,

@@ -59,7 +59,7 @@ class Participant final : public Process {
       }
     } else if (std::holds_alternative<Started>(event.body) && clock_.last() != HybridStamp{}) {
       effects.at(Step::restart);
-      effects.note("restart", "goes on above " + text_of(clock_.last()));
+      effects.note("restart", "resumes above " + text_of(clock_.last()));
     } else if (const auto* received = std::get_if<Received>(&event.body)) {
       on_message(received->message->fields, wall, effects);
     }
@@ -208,13 +208,14 @@ void check_hybrid_clock(const RunContext& context, const Record& record, Judge& 
     });
     owed += is_stamped ? 0 : 1;
   }
-  judge.eventually("acceptance", owed == 0, stamped,
-                   fmt::format("{} of {} messages were not taken", owed, record.messages.size()));
+  judge.eventually(
+      "acceptance", owed == 0, stamped,
+      fmt::format("{} of {} messages were not accepted", owed, record.messages.size()));
 }
 
 void plot_hybrid_clock(const RunContext&, const Record& record, std::vector<Plot>& plots) {
   Plot plot{.name = "error",
-            .title = "Physical part of the stamps against the true time",
+            .title = "Physical part of the timestamps, compared with true time",
             .x_label = "true time, ms",
             .y_label = "ahead, ms"};
   for (const Record::ProcessLine& process : record.processes) {
@@ -247,46 +248,49 @@ std::vector<Operation> around_a_crash() {
 }
 
 std::vector<Scenario> hybrid_clock_scenarios() {
-  return {{.name = "exchange",
-           .kind = ScenarioKind::normal,
-           .title = "Wall clocks 100 ms behind and 100 ms ahead: stamps in order, and near",
-           .set = {{"behind_p2", "100"}, {"ahead_p3", "100"}}},
-          {.name = "wall_clocks",
-           .kind = ScenarioKind::famous_failure,
-           .title = "Wall clocks alone: an effect is stamped before its cause",
-           .set = steady_with({{"clock", "wall"}, {"behind_p2", "100"}, {"ahead_p3", "100"}}),
-           .inputs = chain(),
-           .expect = {{"clock_condition", Verdict::violated}}},
-          {.name = "hybrid_clocks",
-           .kind = ScenarioKind::famous_fix,
-           .title = "The same clocks, hybrid stamps: cause before effect",
-           .set = steady_with({{"behind_p2", "100"}, {"ahead_p3", "100"}}),
-           .inputs = chain()},
-          {.name = "rogue_clock",
-           .kind = ScenarioKind::famous_failure,
-           .title = "A clock one hour ahead, merged without a question, carries everybody away",
-           .set = steady_with({{"ahead_p3", "3600000"}, {"check_bound", "0"}}),
-           .inputs = chain(),
-           .expect = {{"nearness", Verdict::violated}}},
-          {.name = "rogue_refused",
-           .kind = ScenarioKind::famous_fix,
-           .title = "The same clock, but stamps beyond the bound are refused and not merged",
-           .set = steady_with({{"ahead_p3", "3600000"}}),
-           .inputs = chain(),
-           .expect = {{"acceptance", Verdict::violated}}},
-          {.name = "forgetful",
-           .kind = ScenarioKind::famous_failure,
-           .title = "A restart forgets the last stamp, the wall clock is behind: stamps go back",
-           .set = steady_with({{"behind_p2", "200"}, {"memory", "volatile"}}),
-           .inputs = around_a_crash(),
-           .interventions = {"crash p2 at 40ms", "restart p2 at 60ms"},
-           .expect = {{"rising", Verdict::violated}, {"clock_condition", Verdict::violated}}},
-          {.name = "remembering",
-           .kind = ScenarioKind::famous_fix,
-           .title = "The same crash, the last stamp is on stable storage",
-           .set = steady_with({{"behind_p2", "200"}}),
-           .inputs = around_a_crash(),
-           .interventions = {"crash p2 at 40ms", "restart p2 at 60ms"}}};
+  return {
+      {.name = "exchange",
+       .kind = ScenarioKind::normal,
+       .title =
+           "Wall clocks 100 ms behind and 100 ms ahead: timestamps stay ordered and near true time",
+       .set = {{"behind_p2", "100"}, {"ahead_p3", "100"}}},
+      {.name = "wall_clocks",
+       .kind = ScenarioKind::famous_failure,
+       .title = "Wall clocks alone: an effect gets an earlier timestamp than its cause",
+       .set = steady_with({{"clock", "wall"}, {"behind_p2", "100"}, {"ahead_p3", "100"}}),
+       .inputs = chain(),
+       .expect = {{"clock_condition", Verdict::violated}}},
+      {.name = "hybrid_clocks",
+       .kind = ScenarioKind::famous_fix,
+       .title = "The same clocks with hybrid timestamps: cause before effect",
+       .set = steady_with({{"behind_p2", "100"}, {"ahead_p3", "100"}}),
+       .inputs = chain()},
+      {.name = "rogue_clock",
+       .kind = ScenarioKind::famous_failure,
+       .title = "A clock that is one hour ahead is merged unchecked and drags all clocks forward",
+       .set = steady_with({{"ahead_p3", "3600000"}, {"check_bound", "0"}}),
+       .inputs = chain(),
+       .expect = {{"nearness", Verdict::violated}}},
+      {.name = "rogue_refused",
+       .kind = ScenarioKind::famous_fix,
+       .title = "The same clock, but timestamps beyond the bound are rejected",
+       .set = steady_with({{"ahead_p3", "3600000"}}),
+       .inputs = chain(),
+       .expect = {{"acceptance", Verdict::violated}}},
+      {.name = "forgetful",
+       .kind = ScenarioKind::famous_failure,
+       .title = "A restart loses the last timestamp while the wall clock is behind: timestamps go "
+                "backwards",
+       .set = steady_with({{"behind_p2", "200"}, {"memory", "volatile"}}),
+       .inputs = around_a_crash(),
+       .interventions = {"crash p2 at 40ms", "restart p2 at 60ms"},
+       .expect = {{"rising", Verdict::violated}, {"clock_condition", Verdict::violated}}},
+      {.name = "remembering",
+       .kind = ScenarioKind::famous_fix,
+       .title = "The same crash, with the last timestamp on stable storage",
+       .set = steady_with({{"behind_p2", "200"}}),
+       .inputs = around_a_crash(),
+       .interventions = {"crash p2 at 40ms", "restart p2 at 60ms"}}};
 }
 
 }  // namespace
@@ -296,36 +300,38 @@ const Declaration& hybrid_clock() {
       .name = "hybrid_clock",
       .title = "Hybrid logical clock",
       .family = "time and order",
-      .summary = "Stamps that respect causes like Lamport's and stay near the wall clock.",
-      .assumptions =
-          {"Wall clocks differ from the true time by no more than a bound; one that does not is "
-           "kept out, not trusted.",
-           "Processes crash and come back with what they had on stable storage.",
-           "Messages may be lost, late and out of order."},
-      .steps = {{"An event or a sending takes the wall clock if that is ahead of the last stamp, "
-                 "else the last stamp with 1 more in its counter.",
-                 "Kulkarni and others 2014, figure 5, send or local event"},
-                {"A reception does the same with the larger of the last and the received stamp.",
-                 "Kulkarni and others 2014, figure 5, receive event"},
-                {"A received stamp that is ahead of the wall clock by more than the bound is "
-                 "refused and not merged.",
-                 "Kulkarni and others 2014, section 4.3"},
-                {"A process keeps its last stamp on stable storage and begins above it.",
-                 "Kulkarni and others 2014, section 4.3"}},
-      .parameters = {{"operations", 0, 200, 24, "", "messages drawn from the seed"},
-                     {"clock", 0, 1, 0, "", "what events are stamped with", {"hybrid", "wall"}},
-                     {"behind_p2", 0, 900'000, 0, "ms", "so far is the wall clock of p2 behind"},
-                     {"ahead_p3", 0, 10'000'000, 0, "ms", "so far is the wall clock of p3 ahead"},
-                     {"bound", 1, 10'000, 250, "ms", "the largest difference that is believed"},
-                     {"check_bound", 0, 1, 1, "", "refuse stamps beyond the bound"},
-                     {"memory", 0, 1, 0, "", "of the last stamp", {"stable", "volatile"}}},
+      .summary = "Timestamps that respect causality, like Lamport's, and stay near the wall clock.",
+      .assumptions = {"Wall clocks differ from true time by at most a bound; timestamps from a "
+                      "clock beyond the bound are rejected.",
+                      "Processes crash and restart with their stable storage.",
+                      "Messages may be lost, delayed and reordered."},
+      .steps =
+          {{"A local or send event takes the wall clock if it is ahead of the last timestamp; "
+            "otherwise it increments the counter of the last timestamp.",
+            "Kulkarni and others 2014, figure 5, send or local event"},
+           {"A receive event does the same with the larger of the last and the received timestamp.",
+            "Kulkarni and others 2014, figure 5, receive event"},
+           {"A received timestamp that is ahead of the wall clock by more than the bound is "
+            "rejected.",
+            "Kulkarni and others 2014, section 4.3"},
+           {"A process keeps its last timestamp on stable storage and restarts above it.",
+            "Kulkarni and others 2014, section 4.3"}},
+      .parameters =
+          {{"operations", 0, 200, 24, "", "number of random messages"},
+           {"clock", 0, 1, 0, "", "clock that timestamps the events", {"hybrid", "wall"}},
+           {"behind_p2", 0, 900'000, 0, "ms", "how far the wall clock of p2 is behind"},
+           {"ahead_p3", 0, 10'000'000, 0, "ms", "how far the wall clock of p3 is ahead"},
+           {"bound", 1, 10'000, 250, "ms", "maximum clock offset that is accepted"},
+           {"check_bound", 0, 1, 1, "", "reject timestamps beyond the bound"},
+           {"memory", 0, 1, 0, "", "where the last timestamp is kept", {"stable", "volatile"}}},
       .properties =
           {{"clock_condition", PropertyKind::safety,
-            "An event that happened before one of another process has the smaller stamp."},
-           {"rising", PropertyKind::safety, "The stamps of a process rise, over restarts too."},
+            "An event that happened before an event of another process has the smaller timestamp."},
+           {"rising", PropertyKind::safety,
+            "The timestamps of a process increase, also across restarts."},
            {"nearness", PropertyKind::safety,
-            "A process whose wall clock is within the bound stamps within it."},
-           {"acceptance", PropertyKind::liveness, "Every message is taken and stamped."}},
+            "If a process's wall clock is within the bound, so are its timestamps."},
+           {"acceptance", PropertyKind::liveness, "Every message is accepted and timestamped."}},
       .scenarios = hybrid_clock_scenarios(),
       .make = make_hybrid_clock,
       .check = check_hybrid_clock,

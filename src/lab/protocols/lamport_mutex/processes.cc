@@ -35,7 +35,7 @@ void say_enter(Effects& effects) {
 
 void say_leave(Effects& effects) {
   effects.at(Step::release);
-  effects.output("leave", {}, "gives the lock back");
+  effects.output("leave", {}, "releases the lock");
   effects.show("lock", "");
 }
 

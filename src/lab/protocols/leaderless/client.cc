@@ -47,10 +47,11 @@ Operation of_all(Operation operation) {
 
 // By the numbers of router::Copies.
 Parameter level_parameter() {
-  return {.name = "level",
-          .max = static_cast<std::int64_t>(router::Copies::all),
-          .doc = "copies that clients wait for; with default and one, other nodes may stand in",
-          .choices = {"default", "one", "quorum", "all"}};
+  return {
+      .name = "level",
+      .max = static_cast<std::int64_t>(router::Copies::all),
+      .doc = "consistency level of the clients; with default and one, fallback replicas may reply",
+      .choices = {"default", "one", "quorum", "all"}};
 }
 
 CartClient::CartClient(const Birth& birth, const Parameters& parameters)

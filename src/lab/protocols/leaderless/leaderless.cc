@@ -70,22 +70,23 @@ std::vector<Scenario> quorum_scenarios() {
   return {
       {.name = "quorums",
        .kind = ScenarioKind::normal,
-       .title = "Two of three copies answer each request, so one of them may die",
+       .title = "Two of three replicas answer each request, so one replica may crash",
        .set = {{"delay_min", "5"}, {"delay_max", "15"}},
        .inputs = {set(320, "c1", 1, "milk"), add(520, "c2", 2, "eggs"), get(920, "c1", 3)},
        .interventions = {"crash n3 at 450ms", "restart n3 at 750ms"}},
       missed_write(
           {.name = "lost_update",
            .kind = ScenarioKind::famous_failure,
-           .title = "R + W ≤ N: a client reads an old cart, and writes the other's item away",
+           .title = "R + W ≤ N: a client reads a stale cart and overwrites the other client's item",
            .set = {{"read", "1"}, {"write", "1"}},
            .expect = {{"fresh_reads", Verdict::violated}, {"no_lost_write", Verdict::violated}}}),
-      missed_write({.name = "overlap",
-                    .kind = ScenarioKind::famous_fix,
-                    .title = "R + W > N: the same, but the read meets a copy that has the item"}),
+      missed_write(
+          {.name = "overlap",
+           .kind = ScenarioKind::famous_fix,
+           .title = "R + W > N: the same, but the read reaches a replica that has the item"}),
       {.name = "anti_entropy",
        .kind = ScenarioKind::normal,
-       .title = "A copy misses a write that nobody reads: comparing trees of hashes finds it",
+       .title = "A replica misses a write that is never read: Merkle tree anti-entropy repairs it",
        .set = {{"repair", "600"}},
        .inputs = {set(320, "c1", 1, "milk")},
        .interventions = {"drop n1.n3.store.1"}}};
@@ -102,19 +103,20 @@ std::vector<Scenario> conflict_scenarios() {
        .expect = {{"fresh_reads", Verdict::violated}, {"no_lost_write", Verdict::violated}}},
       {.name = "siblings",
        .kind = ScenarioKind::famous_fix,
-       .title = "Both sides of a partition write: both values stay, until a context replaces them",
+       .title = "Both sides of a partition write: both values stay as siblings until a write with "
+                "their context replaces them",
        .set = {{"read", "1"}, {"write", "1"}, {"context", "1"}},
        .inputs = {add(320, "c1", 1, "milk"), add(330, "c2", 3, "eggs"),
                   of_all(add(720, "c1", 1, "bread")), get(920, "c2", 3)},
        .interventions = {"partition n1|n2,n3 at 280ms until 480ms"}},
-      owners_cut_off(
-          {.name = "sloppy_quorum",
-           .kind = ScenarioKind::famous_failure,
-           .title = "Other nodes stand in for the owners: reads miss the write until its hand-off",
-           .expect = {{"fresh_reads", Verdict::violated}}}),
+      owners_cut_off({.name = "sloppy_quorum",
+                      .kind = ScenarioKind::famous_failure,
+                      .title = "Sloppy quorum: fallback replicas take the write, and reads miss it "
+                               "until the hinted handoff",
+                      .expect = {{"fresh_reads", Verdict::violated}}}),
       owners_cut_off({.name = "strict_quorum",
                       .kind = ScenarioKind::famous_failure,
-                      .title = "The same, but only owners count: no stale read, and no write",
+                      .title = "The same with a strict quorum: no stale read, but the write fails",
                       .set = {{"level", "quorum"}},
                       .expect = {{"available", Verdict::violated}}})};
 }
@@ -128,44 +130,47 @@ std::vector<Scenario> leaderless_scenarios() {
 }
 
 std::vector<Parameter> leaderless_parameters() {
-  return {{"nodes", 2, 6, 3, "", "processes n1, n2, …, in the order of the ring behind the key"},
-          {"replicas", 1, 5, 3, "", "N: the first so many of them own the key"},
-          {"read", 1, 5, 2, "", "R: copies that a read waits for, also the one before a write"},
-          {"write", 1, 5, 2, "", "W: copies that a write waits for"},
-          {"conflict",
-           0,
-           1,
-           0,
-           "",
-           "what becomes of writes that have not seen each other",
-           {model::kConflictRuleNames.begin(), model::kConflictRuleNames.end()}},
-          {"context", 0, 1, 0, "", "clients read all siblings, and write with their context"},
-          quorums::level_parameter(),
-          {"skew", 0, 60'000, 0, "ms", "so far the clock of n1 is ahead"},
-          {"repair", 100, 60'000, 2000, "ms", "between two comparisons with the same owner"}};
+  return {
+      {"nodes", 2, 6, 3, "", "number of nodes n1, n2, …, in ring order after the key"},
+      {"replicas", 1, 5, 3, "", "N: replication factor; the first N nodes own the key"},
+      {"read", 1, 5, 2, "", "R: replicas that a read waits for, including the read before a write"},
+      {"write", 1, 5, 2, "", "W: replicas that a write waits for"},
+      {"conflict",
+       0,
+       1,
+       0,
+       "",
+       "how concurrent writes are resolved",
+       {model::kConflictRuleNames.begin(), model::kConflictRuleNames.end()}},
+      {"context", 0, 1, 0, "", "clients read all siblings, and write with their context"},
+      quorums::level_parameter(),
+      {"skew", 0, 60'000, 0, "ms", "how far the clock of n1 is ahead"},
+      {"repair", 100, 60'000, 2000, "ms",
+       "interval between anti-entropy exchanges with the same owner"}};
 }
 
 std::vector<AlgorithmStep> leaderless_steps() {
   constexpr std::string_view kDesign = "docs/design/0022-leaderless.md";
-  return {{"A client asks any node. An owner of the key coordinates; another node passes the "
-           "request on, unless it reaches no owner.",
+  return {{"A client contacts any node. An owner of the key coordinates; any other node forwards "
+           "the request, unless it reaches no owner.",
            "Dynamo, section 4.5"},
-          {"The coordinator asks all owners for their copies, and goes on with the first R. A "
-           "write begins so, too.",
+          {"The coordinator asks all owners for their versions and continues with the first R "
+           "replies. A write also begins with this read.",
            "Dynamo, section 4.5"},
-          {"A write replaces what was read, or what its context names. It goes to all owners, and "
-           "is answered when W have it on disk.",
+          {"A write replaces the versions that were read, or those in its context. It goes to all "
+           "owners and is acknowledged when W have it on disk.",
            "Dynamo, section 4.5"},
-          {"A copy merges what it gets with what it has. Of values that have not seen each other "
-           "both stay, as siblings, or only the later one by the clocks.",
+          {"A replica merges the received version with its own. Concurrent values stay as "
+           "siblings, or the last writer wins by wall clock.",
            "Preguiça and others, Dotted version vectors"},
-          {"A read that finds copies to differ stores their merge at R of them before it answers.",
+          {"Read repair: a read that finds differing replicas stores the merged version on R of "
+           "them before it replies.",
            kDesign},
-          {"For owners that are silent the next nodes of the ring stand in. They hand the record "
-           "off when owners are back, and forget it.",
+          {"The next nodes on the ring act as fallback replicas for silent owners. They hand the "
+           "hint off when the owners return, and then delete it.",
            "Dynamo, section 4.6"},
-          {"Owners compare trees of hashes now and then, descend where they differ, and fetch "
-           "those records.",
+          {"Anti-entropy: owners periodically compare Merkle trees, descend where the trees "
+           "differ, and fetch those records.",
            "Dynamo, section 4.7"}};
 }
 
@@ -176,11 +181,13 @@ const Declaration& leaderless() {
       .name = "leaderless",
       .title = "Leaderless quorums",
       .family = "replication without elections",
-      .summary = "Any node takes a write, and copies merge afterwards; the product's own service.",
-      .assumptions = {"Processes crash and come back with their stable storage; none lies.",
-                      "Messages may be lost, duplicated, late and out of order, never corrupted.",
-                      "Who is on the ring does not change during a run.",
-                      "Wall clocks decide between concurrent writes, and nothing else."},
+      .summary =
+          "Any node accepts a write, and replicas converge afterwards; the production service.",
+      .assumptions =
+          {"Processes crash and restart with their stable storage; there are no Byzantine faults.",
+           "Messages may be lost, duplicated, delayed and reordered, but not corrupted.",
+           "Ring membership does not change during a run.",
+           "Wall clocks decide between concurrent writes, and nothing else."},
       .steps = leaderless_steps(),
       .parameters = leaderless_parameters(),
       .defaults = even({{"disk", "2"}, {"time_limit", "1100"}}),

@@ -230,8 +230,8 @@ void ServiceProcess::hold(List values, Effects& effects) {
     effects.at(is_owner ? merges : stands_in);
     effects.output("holds", {{"values", held_}},
                    is_owner        ? "has " + words_of(held_)
-                   : held_.empty() ? "forgets what it has handed off"
-                                   : fmt::format("keeps {} for its owners", words_of(held_)));
+                   : held_.empty() ? "deletes the hint after the handoff"
+                                   : fmt::format("stores {} as a hint", words_of(held_)));
   }
   effects.show(std::string(kKey), words_of(held_));
 }
@@ -246,7 +246,7 @@ void ServiceProcess::carry_out(Effects& effects) {
       if (told.step == writes && has_begun_repair()) {
         is_repairing = true;
         effects.at(repairs);
-        effects.note("repair", "the copies differ: repairs them before it answers");
+        effects.note("repair", "the replicas differ: read repair before it replies");
       }
       effects.at(told.step == writes && is_repairing ? repairs : told.step);
       effects.send(to, std::move(told.message));

@@ -58,8 +58,8 @@ void check_reads(const Record& record, const std::vector<Attempt>& all, Judge& j
           write.written->id < reader.begins->id && !shows(*reader.read, write.item()) &&
           !may_be_replaced(write, all, reader.read->id)) {
         judge.violated("fresh_reads", {write.written->id, reader.begins->id, reader.read->id},
-                       fmt::format("{} was written before {} asked, which reads {}", write.item(),
-                                   record.name_of(reader.read->process),
+                       fmt::format("{} was written before {} began a read that returns {}",
+                                   write.item(), record.name_of(reader.read->process),
                                    words_of(reader.read->fields.list("values"))));
       }
     }
@@ -85,12 +85,12 @@ void check_writes(const Record& record, const std::vector<Attempt>& all, Judge& 
     if (holders.empty()) {
       const std::string instead =
           last == write.written
-              ? "none ever had it"
-              : fmt::format("the last, {}, has {} in its place", record.name_of(last->process),
-                            words_of(last->fields.list("values")));
+              ? "no node ever had it"
+              : fmt::format("the last node that had it, {}, now has {}",
+                            record.name_of(last->process), words_of(last->fields.list("values")));
       std::set<EventId> events{write.written->id, last->id};
       judge.violated("no_lost_write", {events.begin(), events.end()},
-                     fmt::format("{} was told that {} is written, and no node has it: {}",
+                     fmt::format("{} got an acknowledgement for {}, but no node has it: {}",
                                  record.name_of(write.written->process), write.item(), instead));
     }
   }
@@ -121,7 +121,7 @@ void check_copies(const RunContext& context, const Record& record, Judge& judge)
     if (held[node] != (is_owner ? held[first] : List())) {
       judge.open("converges", is_owner ? fmt::format("n1 has {}, {} has {}", words_of(held[first]),
                                                      record.name_of(node), words_of(held[node]))
-                                       : fmt::format("{} still keeps {} for its owners",
+                                       : fmt::format("{} still stores {} as a hint",
                                                      record.name_of(node), words_of(held[node])));
       return;
     }
@@ -132,13 +132,14 @@ void check_copies(const RunContext& context, const Record& record, Judge& judge)
 }  // namespace
 
 std::vector<Property> cart_properties() {
-  return {{"fresh_reads", PropertyKind::safety,
-           "A read shows every item that was written before it was asked, and not replaced."},
-          {"no_lost_write", PropertyKind::safety,
-           "An item that was written stays on some node, unless a later write was to replace it."},
-          {"available", PropertyKind::liveness, "Every operation of a client is done."},
-          {"converges", PropertyKind::liveness,
-           "In the end all owners have the same, and nobody else has anything."}};
+  return {
+      {"fresh_reads", PropertyKind::safety,
+       "A read returns every item that was written before the read began and was not replaced."},
+      {"no_lost_write", PropertyKind::safety,
+       "A written item stays on some node, unless a later write was meant to replace it."},
+      {"available", PropertyKind::liveness, "Every client operation completes."},
+      {"converges", PropertyKind::liveness,
+       "In the end all owners have the same data, and no other node has any."}};
 }
 
 void check_cart(const RunContext& context, const Record& record, Judge& judge) {

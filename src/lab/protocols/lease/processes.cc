@@ -92,7 +92,7 @@ void Holder::on_message(const Message& message, Instant now, Effects& effects) {
   const Instant from = counts_from_send_ ? sent_ : now;
   until_ = from + length * (100 - bound_percent_) / 100;
   if (now >= until_) {
-    effects.note("too_late", "the grant was under way for so long that the lease is over");
+    effects.note("too_late", "the lease expired before the grant arrived");
     send_request(now, effects);
     return;
   }
@@ -121,7 +121,7 @@ void Holder::write(Instant now, Effects& effects) {
 
 void Holder::lapse(Effects& effects) {
   effects.at(Step::hold);
-  effects.output("lapse", {{"token", token_}}, "the lease is over");
+  effects.output("lapse", {{"token", token_}}, "the lease has expired");
   effects.show("lease", "");
   effects.disarm("write");
   effects.disarm("lapse");
@@ -144,7 +144,7 @@ void FencedStore::step(const Event& event, Effects& effects) {
   const std::string what = fmt::format("write {} with token {}", value, token);
   effects.at(Step::fence);
   if (is_fencing_ && token < highest_) {
-    effects.note("refusal", fmt::format("refuses {}: {} was here", what, highest_));
+    effects.note("refusal", fmt::format("refuses {}: has seen {}", what, highest_));
     effects.send(received->from, "refused", {{"value", value}});
     return;
   }

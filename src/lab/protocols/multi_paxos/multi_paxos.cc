@@ -59,15 +59,15 @@ const engine::Spec& multi_paxos_spec() {
                   {"refusal",
                    promises,
                    "does not promise ballot {term}",
-                   {"it holds to a leader", "it no longer has those slots"}}},
+                   {"it has a live leader", "it no longer has those slots"}}},
                  {number(TraceKind::adopted),
                   {"report", closes_gaps, "learns from n{c} of slot {a} at ballot {term}"}},
                  {number(TraceKind::proposed_again), {"again", closes_gaps}},
                  {number(TraceKind::accepted), {"accept", accepts}},
                  {number(TraceKind::chosen), {"chosen", chooses, "chosen up to slot {a}"}},
                  {number(TraceKind::chosen_beyond),
-                  {"chosen_beyond", chooses, "slot {a} is chosen, behind a gap"}},
-                 {number(TraceKind::read_round), {"round", reads, "asks whether it still leads"}}},
+                  {"chosen_beyond", chooses, "slot {a} is chosen, after a gap"}},
+                 {number(TraceKind::read_round), {"round", reads, "confirms its leadership"}}},
       .propose_step = proposes,
       .apply_step = chooses,
       .role_step = holds_on,
@@ -119,35 +119,35 @@ std::vector<Scenario> slot_scenarios() {
   return {
       {.name = "pipelined",
        .kind = ScenarioKind::normal,
-       .title = "One phase 1 for the whole log, then three slots under way at once",
+       .title = "One phase 1 for the whole log, then three slots in flight at once",
        .set = {{"clients", "3"}, {"time_limit", "1500"}},
        .inputs = {campaign(10, "n1"), write(300, "c1", "x"), write(300, "c2", "y"),
                   write(302, "c3", "z")}},
       {.name = "out_of_order",
        .kind = ScenarioKind::normal,
-       .title = "Slot 3 is chosen before slot 2, and applied behind it",
+       .title = "Slot 3 is chosen before slot 2, but applied after it",
        .set = gap("none"),
        .inputs = gap_inputs(),
        .interventions = {"drop n1.n2.accept.2", "drop n1.n3.accept.2"}},
       {.name = "over_the_gap",
        .kind = ScenarioKind::famous_failure,
-       .title = "Planted bug: what is chosen is applied over a gap; the leader dies, and a write "
-                "that was acknowledged is gone",
+       .title = "Planted bug: a chosen slot is applied across a gap; the leader crashes, and an "
+                "acknowledged write is lost",
        .set = gap("chosen_over_gap"),
        .inputs = gap_inputs(),
        .interventions = {"drop n1.n2.accept.2", "drop n1.n3.accept.2", "crash n1 at 345ms"},
        .expect = {{"invariants", Verdict::violated}, {"same_order", Verdict::violated}}},
       {.name = "gap_closed",
        .kind = ScenarioKind::famous_fix,
-       .title = "The leader leaves a gap; the next one fills it with a no-op and keeps what one "
-                "acceptor reports",
+       .title = "The leader leaves a gap; the next leader fills it with a no-op and keeps the "
+                "value that one acceptor reports",
        .set = gap("none"),
        .inputs = gap_inputs(),
        .interventions = gap_left()},
       {.name = "report_ignored",
        .kind = ScenarioKind::famous_failure,
-       .title = "Planted bug: a new leader takes a report of one acceptor for too little, and puts "
-                "a no-op over a chosen value",
+       .title = "Planted bug: a new leader ignores a value that only one acceptor reports, and "
+                "overwrites a chosen value with a no-op",
        .set = gap("noop_over_report"),
        .inputs = report_inputs(),
        .interventions = report_faults(),
@@ -165,17 +165,18 @@ std::vector<Scenario> leader_scenarios() {
   return {
       {.name = "duel",
        .kind = ScenarioKind::normal,
-       .title = "Two candidates at once: who has promised the higher ballot refuses the lower",
+       .title =
+           "Two candidates at once: an acceptor that promised the higher ballot rejects the lower",
        .inputs = {campaign(10, "n1"), campaign(10, "n2"), write(400, "c1", "x")}},
       {.name = "old_leader",
        .kind = ScenarioKind::famous_fix,
-       .title = "A leader wakes up that does not know that it was replaced: its ballot is refused",
+       .title = "A paused leader resumes, unaware that it was replaced: its ballot is rejected",
        .set = gap("none"),
        .inputs = old_leader_inputs(),
        .interventions = {"pause n1 at 400ms for 700ms"}},
       {.name = "old_leader_heard",
        .kind = ScenarioKind::famous_failure,
-       .title = "Planted bug: acceptors take an accept of a ballot below their promise",
+       .title = "Planted bug: acceptors accept a ballot below their promise",
        .set = gap("accept_below_promise"),
        .inputs = old_leader_inputs(),
        .interventions = {"pause n1 at 400ms for 700ms"},
@@ -198,32 +199,32 @@ const Declaration& multi_paxos() {
   static const Declaration kDeclaration = engine::declare(
       {.name = "multi_paxos",
        .title = "Multi-Paxos",
-       .summary = "Paxos for every slot of a log, with one phase 1 for all; an engine of the "
-                  "product.",
+       .summary =
+           "Paxos for every slot of a log, with one phase 1 for all slots; a production engine.",
        .steps =
-           {{"A node that hears no leader asks whether it would be promised, then takes a ballot "
-             "above all that it has heard of and prepares it for every open slot at once.",
+           {{"A node that hears from no leader runs a pre-vote, then picks a ballot above all that "
+             "it has seen and prepares it for all open slots at once.",
              "Paxos Made Simple, section 3"},
-            {"An acceptor that has promised no higher ballot promises, and reports for each open "
-             "slot what it has accepted there, with its ballot.",
+            {"An acceptor that has promised no higher ballot promises, and reports its accepted "
+             "value and ballot for each open slot.",
              "Paxos Made Simple, sections 2.2 and 3"},
-            {"With promises of a quorum it leads, and proposes for each slot what was reported at "
-             "the highest ballot for that slot, or a no-op where nothing was.",
+            {"With promises from a quorum the node leads. For each slot it proposes the value "
+             "reported with the highest ballot, or a no-op if none was reported.",
              "Paxos Made Simple, section 3"},
-            {"The leader gives each value the next slot and sends accept, without waiting for the "
-             "slots before.",
+            {"The leader assigns each value the next slot and sends accept without waiting for "
+             "earlier slots.",
              "Paxos Made Simple, section 3"},
-            {"An acceptor stores what comes at a ballot not below its promise, behind a gap too, "
-             "and tells what is on disk; a lower ballot is refused.",
+            {"An acceptor stores a value unless its ballot is below the promise, even after a gap, "
+             "and acknowledges what is durable.",
              "Paxos Made Simple, section 2.2"},
             {"A slot that a quorum has accepted at one ballot is chosen, in any order; slots are "
              "applied in order.",
              "Paxos Made Simple, section 3"},
-            {"Heartbeats hold the leadership and its lease; who hears of a higher ballot follows, "
-             "a leader without a quorum gives up.",
+            {"Heartbeats maintain leadership and the lease. A node that sees a higher ballot "
+             "follows, and a leader without a quorum steps down.",
              "Paxos Made Simple, section 2.4; docs/design/0005-multi-paxos.md"},
-            {"A leader answers reads from its state: by the lease that a quorum's promises give "
-             "it, or after a round to a quorum.",
+            {"The leader serves reads from its state, under a lease from a quorum or after a "
+             "quorum confirms its leadership.",
              "docs/design/0005-multi-paxos.md"}},
        .parameters = engine::cluster_parameters(
            {"accept_below_promise", "noop_over_report", "chosen_over_gap"}),

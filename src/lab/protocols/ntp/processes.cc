@@ -78,7 +78,7 @@ void TimeClient::on_answer(ProcessId from, const Fields& fields, Instant now, Ef
                                                   .has_answer = clock_.read(now)});
   effects.at(Step::measure);
   if (!sample.has_value()) {
-    effects.note("nonsense", "the readings go back: the answer is of no use");
+    effects.note("nonsense", "the timestamps go backwards: discards the reply");
     return;
   }
   effects.note("sample",
@@ -138,7 +138,7 @@ void TimeClient::correct(Duration offset, Instant now, Effects& effects) {
     case Correction::panic:
       has_panicked_ = true;
       effects.at(Step::panic);
-      effects.note("panic", fmt::format("{} is too much to believe: leaves the clock and gives up",
+      effects.note("panic", fmt::format("{} exceeds the panic threshold: leaves the clock alone",
                                         ms_text(offset)));
       effects.show("state", "panic");
       return;

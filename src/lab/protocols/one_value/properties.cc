@@ -93,17 +93,18 @@ std::set<ProcessId> who_should_learn(const RunContext& context, const Record& re
 }  // namespace
 
 std::vector<std::string_view> assumptions() {
-  return {"Processes crash and come back with what they had on stable storage; none lies.",
-          "Messages may be lost, duplicated, late and out of order, never corrupted.",
-          "No bound on time is needed for safety; for a decision, times of calm."};
+  return {"Processes crash and restart with their stable storage; there are no Byzantine faults.",
+          "Messages may be lost, duplicated, delayed and reordered, but not corrupted.",
+          "Safety needs no timing assumption; a decision needs a stable period."};
 }
 
 std::vector<Property> properties() {
   return {{"agreement", PropertyKind::safety, "At most one value is chosen."},
           {"validity", PropertyKind::safety, "Only a value that was proposed is chosen."},
-          {"learning", PropertyKind::safety, "Nobody learns a value that is not chosen."},
+          {"learning", PropertyKind::safety, "No process learns a value that is not chosen."},
           {"termination", PropertyKind::liveness,
-           "Learners, and proposers with a value, that are up learn what is chosen."}};
+           "Every running learner, and every running proposer that has a value, learns the chosen "
+           "value."}};
 }
 
 void check(const RunContext& context, const Record& record, Judge& judge,

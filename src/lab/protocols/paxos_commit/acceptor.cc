@@ -97,7 +97,7 @@ void Acceptor::on_vote(ProcessId from, bool is_prepared, Effects& effects) {
   effects.at(Step::accept);
   const std::int64_t participant = from.value() - commit::kCoordinator.value();
   if (promised_ > 0) {
-    effects.note("refusal", fmt::format("takes no vote any more: it has promised {}", promised_));
+    effects.note("refusal", fmt::format("rejects the vote: it has promised {}", promised_));
     return;
   }
   if (!accepted_.emplace(participant, Acceptance{0, is_prepared}).second) {
@@ -141,7 +141,7 @@ void Acceptor::on_accept(ProcessId from, const Fields& fields, Effects& effects)
   promise(ballot, effects);
   accepted_ = to_acceptances(fields.list("values"));
   write_accepted(effects);
-  effects.note("accept", fmt::format("accepts what ballot {} says of all", ballot));
+  effects.note("accept", fmt::format("accepts ballot {} for all participants", ballot));
   effects.send_after_durable(from, "accepted", {{"accepted", to_list(accepted_)}});
 }
 

@@ -71,9 +71,9 @@ void Leader::on_accepted(ProcessId from, const Acceptances& accepted, Effects& e
     }
   }
   if (is_aborted) {
-    decide(false, "one is chosen to be aborted: aborts", effects);
+    decide(false, "aborted is chosen for a participant: aborts", effects);
   } else if (std::ssize(prepared_) == cast_.participants) {
-    decide(true, "all are chosen to be prepared: commits", effects);
+    decide(true, "prepared is chosen for all participants: commits", effects);
   }
 }
 
@@ -113,7 +113,7 @@ void Leader::begin_ballot(base::Instant now, Effects& effects) {
   promises_.clear();
   effects.at(Step::new_ballot);
   effects.write("ballot", ballot_);
-  effects.note("new_ballot", "no decision yet: asks the acceptors what they know");
+  effects.note("new_ballot", "no decision yet: asks the acceptors what they accepted");
   effects.show("state", fmt::format("leads ballot {}", ballot_));
   for (const ProcessId each : cast_.acceptors()) {
     effects.send_after_durable(each, "new_ballot", {{"ballot", ballot_}});
@@ -151,9 +151,9 @@ void Leader::on_promise(ProcessId from, const Fields& fields, Effects& effects) 
   effects.at(Step::propose);
   effects.note("proposal",
                known == cast_.participants
-                   ? std::string("is told of all votes, and proposes them again")
-                   : fmt::format("is told of {} votes of {}, and proposes aborted for the rest",
-                                 known, cast_.participants));
+                   ? std::string("learns all votes, and proposes them again")
+                   : fmt::format("learns {} votes of {}, and proposes aborted for the rest", known,
+                                 cast_.participants));
   for (const ProcessId each : cast_.acceptors()) {
     effects.send(each, "accept", {{"ballot", ballot_}, {"values", to_list(values)}});
   }

@@ -57,21 +57,23 @@ std::vector<Scenario> both_lost() {
   return {
       {.name = "protection_keeps",
        .kind = ScenarioKind::famous_fix,
-       .title = "Protection, then the primary is lost too: y was never answered, nothing is lost",
+       .title = "Protection mode, then the primary fails too: y was never acknowledged, so nothing "
+                "is lost",
        .set = {{"mode", "protection"}, {"time_limit", "2600"}},
        .inputs = {write(125, "c1", "x"), write(425, "c1", "y"), read(2425, "c1")},
        .interventions = {"crash n2 at 350ms", "crash n1 at 650ms", "restart n2 at 750ms",
                          "restart n1 at 1850ms"}},
       {.name = "availability_stalls",
        .kind = ScenarioKind::famous_failure,
-       .title = "Availability, then the lone primary is lost: only it has y, so nobody takes over",
+       .title =
+           "Availability mode, then the lone primary fails: only it has y, so there is no failover",
        .set = {{"mode", "availability"}, {"time_limit", "4000"}},
        .inputs = {write(125, "c1", "x"), write(425, "c1", "y"), read(2425, "c1")},
        .interventions = {"crash n2 at 350ms", "crash n1 at 1650ms", "restart n2 at 1750ms"},
        .expect = {{"progress", Verdict::open}}},
       {.name = "performance_loses",
        .kind = ScenarioKind::famous_failure,
-       .title = "Performance, then the primary is lost too: the backup takes over without y",
+       .title = "Performance mode, then the primary fails too: the backup is promoted without y",
        .set = {{"mode", "performance"}, {"time_limit", "2600"}},
        .inputs = {write(125, "c1", "x"), write(425, "c1", "y"), read(1625, "c1")},
        .interventions = {"crash n2 at 350ms", "crash n1 at 650ms", "restart n2 at 750ms",
@@ -83,25 +85,25 @@ std::vector<Scenario> backup_scenarios() {
   std::vector<Scenario> all{
       {.name = "takeover",
        .kind = ScenarioKind::normal,
-       .title = "One of two backups counts; the primary dies, and that one takes over",
+       .title = "One of two backups is in sync; the primary crashes, and that backup is promoted",
        .set = {{"nodes", "3"}, {"sync", "1"}, {"delay_min", "5"}, {"delay_max", "15"}},
        .inputs = {write(125, "c1", "x"), write(425, "c1", "y"), read(1525, "c1")},
        .interventions = {"crash n1 at 350ms"}},
-      backup_lost("protection", "The backup is lost: the write waits until it is back"),
+      backup_lost("protection", "The backup fails: the write waits until the backup returns"),
       backup_lost("availability",
-                  "The backup is lost: the write waits a second, then the primary goes on alone"),
-      backup_lost("performance", "The backup is lost: the write is answered at once")};
+                  "The backup fails: the write waits a second, then the primary continues alone"),
+      backup_lost("performance", "The backup fails: the write is acknowledged at once")};
   for (Scenario& each : both_lost()) {
     all.push_back(std::move(each));
   }
-  all.push_back(
-      {.name = "split_brain",
-       .kind = ScenarioKind::famous_fix,
-       .title = "Primary and backup lose each other and both want to go on: one is recorded",
-       .set = {{"mode", "availability"}, {"alone_after", "400"}},
-       .inputs = {write(125, "c1", "x"), write(425, "c1", "y"), read(1825, "c1")},
-       .interventions = {"partition n1|n2 at 350ms until 1450ms",
-                         "delay n1.directory.ask.1 40ms"}});
+  all.push_back({.name = "split_brain",
+                 .kind = ScenarioKind::famous_fix,
+                 .title = "Primary and backup are partitioned and both try to continue: the "
+                          "directory accepts only one",
+                 .set = {{"mode", "availability"}, {"alone_after", "400"}},
+                 .inputs = {write(125, "c1", "x"), write(425, "c1", "y"), read(1825, "c1")},
+                 .interventions = {"partition n1|n2 at 350ms until 1450ms",
+                                   "delay n1.directory.ask.1 40ms"}});
   return all;
 }
 
@@ -115,9 +117,9 @@ std::vector<Parameter> backup_parameters() {
         "",
         "what a write waits for",
         {model::kBackupModeNames.begin(), model::kBackupModeNames.end()}},
-       {"sync", 0, 4, 0, "", "backups that count; 0 = all"},
+       {"sync", 0, 4, 0, "", "number of synchronous backups; 0 = all"},
        {"alone_after", 100, 10'000, 1000, "ms",
-        "availability: for so long the primary waits for a backup"}},
+        "availability mode: how long the primary waits for a backup"}},
       {"anybody_takes_over"});
 }
 
@@ -128,28 +130,30 @@ const Declaration& primary_backup() {
   static const Declaration kDeclaration = appointed::declare(
       {.name = "primary_backup",
        .title = "Primary–backup",
-       .summary = "Two copies bear one loss, in three modes; an engine of the product.",
+       .summary =
+           "Two replicas tolerate one failure, in three protection modes; a production engine.",
        .steps =
-           {{"The directory records who is primary in which epoch, and which backups count. It "
-             "takes a change only over the record before it.",
+           {{"The directory records the primary, the epoch and the in-sync backups. It changes the "
+             "configuration only by compare-and-swap.",
              "Vertical Paxos"},
-            {"The primary puts a write into its log and sends it to the others, who "
-             "acknowledge what is on their disks.",
+            {"The primary appends a write to its log and sends it to the backups, which "
+             "acknowledge what is durable.",
              "Vertical Paxos"},
-            {"A write is answered when the primary and all backups that count have it; in the "
-             "mode performance, when the primary has.",
+            {"A write is acknowledged when the primary and all in-sync backups have it; in "
+             "performance mode, when the primary has it.",
              "Oracle Data Guard, protection modes"},
-            {"A backup answers a heartbeat with the promise not to take over for a while. With "
-             "the promises of all, the primary answers reads by itself.",
+            {"A backup replies to a heartbeat with a lease: a promise not to start a failover for "
+             "a while. With leases from all in-sync backups, the primary serves reads locally.",
              kDesign},
-            {"The primary asks to leave a silent backup out, if the mode allows it, and to "
-             "count one that has caught up. It waits for a backup until its going is recorded.",
+            {"The primary asks to remove a silent backup from the in-sync set, if the mode allows "
+             "it, and to add a backup that has caught up. It waits for a backup until the removal "
+             "is recorded.",
              kDesign},
-            {"A backup that counts and hears no primary asks for the next epoch. When that is "
-             "recorded and its promise is over, it leads.",
+            {"An in-sync backup that stops hearing from the primary requests the next epoch. It "
+             "becomes primary when that is recorded and the lease it granted has expired.",
              "Vertical Paxos"},
-            {"A former primary that has answered what its successor lacks reports these writes, "
-             "and gets a new copy.",
+            {"A former primary that acknowledged writes which its successor lacks reports them as "
+             "lost, and its replica is rebuilt.",
              kDesign}},
        .parameters = backup_parameters(),
        .scenarios = backup_scenarios(),

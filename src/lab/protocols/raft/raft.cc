@@ -52,14 +52,14 @@ const engine::Spec& raft_spec() {
       .traces =
           {{number(TraceKind::vote_granted), {"vote", votes, "votes for n{a} in term {b}"}},
            {number(TraceKind::vote_refused),
-            {"refusal", votes, "refuses n{a} its vote in term {b}", {"it holds to a leader"}}},
-           {number(TraceKind::truncated), {"cut", stores, "cuts its log from entry {a}"}},
+            {"refusal", votes, "refuses n{a} its vote in term {b}", {"it has a live leader"}}},
+           {number(TraceKind::truncated), {"cut", stores, "truncates its log from entry {a}"}},
            {number(TraceKind::rejected),
             {"mismatch", stores, "does not have the leader's entry {a}"}},
            {number(TraceKind::committed), {"commit", commits, "commits up to entry {a}"}},
            {number(TraceKind::configuration),
             {"voters", changes, "has {b} voters since entry {a}"}},
-           {number(TraceKind::read_round), {"round", reads, "asks whether it still leads"}}},
+           {number(TraceKind::read_round), {"round", reads, "confirms its leadership"}}},
       .propose_step = replicates,
       .apply_step = commits,
       .role_step = leads,
@@ -119,23 +119,22 @@ std::vector<Scenario> disk_scenarios() {
   return {
       {.name = "vote_lost",
        .kind = ScenarioKind::famous_failure,
-       .title =
-           "Planted bug: a vote is told before it is on disk; the voter dies, votes again, and "
-           "the term has two leaders",
+       .title = "Planted bug: a vote is sent before it is durable; the voter crashes and votes "
+                "again, and the term has two leaders",
        .set = lost_vote("vote_before_durable"),
        .inputs = {campaign(10, "n1"), campaign(10, "n3")},
        .interventions = lost_vote_faults(),
        .expect = {{"invariants", Verdict::violated}, {"one_leader", Verdict::violated}}},
       {.name = "vote_kept",
        .kind = ScenarioKind::famous_fix,
-       .title = "The same without the bug: the vote that was lost had not been told",
+       .title = "The same without the bug: the lost vote had not been sent",
        .set = lost_vote("none"),
        .inputs = {campaign(10, "n1"), campaign(10, "n3"), write(3000, "c1", "x")},
        .interventions = lost_vote_faults()},
       {.name = "acknowledged_lost",
        .kind = ScenarioKind::famous_failure,
-       .title =
-           "Planted bug: a follower acknowledges what is not on disk; a committed write is gone",
+       .title = "Planted bug: a follower acknowledges an entry before it is durable, and a "
+                "committed write is lost",
        .set = lost_entry("ack_before_durable"),
        .inputs = lost_entry_inputs(),
        .interventions = lost_entry_faults(),
@@ -154,30 +153,29 @@ std::vector<Scenario> read_scenarios() {
       engine::reads_by_lease(),
       {.name = "read_index",
        .kind = ScenarioKind::normal,
-       .title = "With a lease too short to use, a read costs one round to a majority",
+       .title = "With a lease too short to use, a read costs one round trip to a majority",
        .set = {{"lease", "10"}},
        .inputs = {campaign(10, "n1"), write(200, "c1", "x"), read(400, "c1")}},
       {.name = "read_refused",
        .kind = ScenarioKind::famous_fix,
-       .title = "A leader that is cut off finds no majority for its read round: it gives no answer "
-                "rather than a stale one",
+       .title = "A partitioned leader cannot confirm its leadership: it does not reply rather than "
+                "serve a stale read",
        .set = {{"lease", "10"}, {"clients", "2"}, {"time_limit", "6000"}},
        .inputs = {campaign(10, "n1"), write(200, "c1", "x"), read(700, "c1"),
                   write(1900, "c2", "y"), read(4000, "c1")},
        .interventions = {"partition n1,c1|n2,n3,c2 at 400ms until 2800ms"}},
       {.name = "stale_read",
        .kind = ScenarioKind::famous_failure,
-       .title =
-           "The clock of a leader that is cut off is far too slow: it reads by a lease that has "
-           "ended for the others",
+       .title = "The clock of a partitioned leader is far too slow: it serves reads under an "
+                "expired lease",
        .set = slow_leader(),
        .inputs = stale_read_inputs(),
        .interventions = {"partition n1,c1|n2,n3,c2 at 500ms until 2500ms"},
        .expect = {{"invariants", Verdict::violated}, {"fresh_reads", Verdict::violated}}},
       {.name = "lease_in_bounds",
        .kind = ScenarioKind::famous_fix,
-       .title =
-           "A clock within the bound of one per cent: the lease has ended in time, the read waits",
+       .title = "A clock within the drift bound of one per cent: the lease expires in time, and "
+                "the read waits",
        .set = {{"clock_n1", "-1"},
                {"delay_min", "10"},
                {"delay_max", "10"},
@@ -231,8 +229,8 @@ std::vector<Scenario> change_scenarios() {
   return {
       {.name = "rival_changes",
        .kind = ScenarioKind::famous_failure,
-       .title = "Planted bug: two leaders change one server each, the later one in its first "
-                "moment: majorities that do not meet, and two logs",
+       .title = "Planted bug: two leaders each change one voter, the second at the start of its "
+                "term: disjoint majorities, and the logs diverge",
        .set = rivals("no_config_guard"),
        .inputs = rival_changes(),
        .interventions = rival_partitions(),
@@ -245,14 +243,15 @@ std::vector<Scenario> change_scenarios() {
        .interventions = rival_partitions()},
       {.name = "joint_consensus",
        .kind = ScenarioKind::normal,
-       .title = "n3, n4, n5 take over from n1, n2, n3 at once: for a while both majorities decide",
+       .title = "n3, n4, n5 replace n1, n2, n3 by joint consensus: for a while both majorities "
+                "must agree",
        .set = {{"nodes", "5"}, {"voters", "3"}, {"time_limit", "4000"}},
        .inputs = {campaign(10, "n1"), write(200, "c1", "x"), change(500, "n1", {3, 4, 5}, true),
                   write(1500, "c1", "y")}},
       {.name = "hasty_changes",
        .kind = ScenarioKind::famous_failure,
-       .title = "Planted bug: a leader changes who votes before its term has a committed entry, "
-                "and again before the change is committed",
+       .title = "Planted bug: a leader changes the voters before its term has a committed entry, "
+                "and again before that change is committed",
        .set = four_and_one("no_config_guard"),
        .inputs = hasty_changes(),
        .expect = {{"invariants", Verdict::violated}}},
@@ -263,7 +262,7 @@ std::vector<Scenario> change_scenarios() {
        .inputs = hasty_changes()},
       {.name = "snapshot",
        .kind = ScenarioKind::famous_fix,
-       .title = "A follower was away for longer than the log reaches back: it gets a snapshot",
+       .title = "A follower needs entries that were compacted: it gets a snapshot",
        .set = {{"keep", "3"}, {"time_limit", "3000"}},
        .inputs = {campaign(10, "n1"), write(200, "c1", "a"), write(350, "c1", "b"),
                   write(450, "c1", "c"), write(550, "c1", "d"), write(650, "c1", "e"),
@@ -276,17 +275,19 @@ std::vector<Scenario> raft_scenarios() {
   std::vector<Scenario> all{
       {.name = "election",
        .kind = ScenarioKind::normal,
-       .title = "Random time-outs choose a leader, which replicates two writes",
+       .title = "Random timeouts elect a leader, which replicates two writes",
        .inputs = {write(1200, "c1", "x"), write(1400, "c1", "y")}},
       {.name = "leader_crash",
        .kind = ScenarioKind::normal,
-       .title = "The leader dies with a write under way; the next one goes on, the old one follows",
+       .title =
+           "The leader crashes during a write; a new leader takes over, and the old leader follows",
        .set = {{"time_limit", "4000"}},
        .inputs = {campaign(10, "n1"), write(200, "c1", "x"), write(395, "c1", "y")},
        .interventions = {"crash n1 at 400ms", "restart n1 at 2200ms"}},
       {.name = "partition_old_leader",
        .kind = ScenarioKind::famous_fix,
-       .title = "A leader cut off cannot commit; the majority elects another, whose log wins",
+       .title =
+           "A partitioned leader cannot commit; the majority elects a new leader, whose log wins",
        .set = {{"clients", "2"}, {"time_limit", "5000"}},
        .inputs = {campaign(10, "n1"), write(200, "c1", "x"), write(420, "c1", "lonely"),
                   write(2000, "c2", "y")},
@@ -317,35 +318,36 @@ const Declaration& raft() {
   static const Declaration kDeclaration = engine::declare(
       {.name = "raft",
        .title = "Raft",
-       .summary = "A replicated log under one leader; the state machine that the product runs.",
-       .steps =
-           {{"A node that hears no leader for a random time asks whether it would be elected, "
-             "then stands in a new term and asks for votes.",
-             "Raft, section 5.2; thesis, section 9.6"},
-            {"A voter gives one vote a term, to a candidate whose log is not behind its own.",
-             "Raft, sections 5.2 and 5.4.1"},
-            {"A candidate with the votes of a majority leads, and says so by heartbeats.",
-             "Raft, section 5.2"},
-            {"The leader appends what clients want to its log and sends it to all.",
-             "Raft, section 5.3"},
-            {"A follower stores what continues its log, cuts what contradicts the leader's, and "
-             "acknowledges what is durable.",
-             "Raft, section 5.3"},
-            {"An entry of the own term that a majority holds is committed, and so is all before "
-             "it; committed entries are applied in order.",
-             "Raft, sections 5.3 and 5.4.2"},
-            {"Who hears of a higher term follows; a leader without a majority steps down.",
-             "Raft, section 5.1; thesis, section 6.2"},
-            {"A leader answers reads from its state: by the lease that a majority's promises give "
-             "it, or after a round in which a majority says that it still leads.",
-             "thesis, sections 6.4 and 6.4.1"},
-            {"A leader changes who votes by an entry of its log, one change at a time and none "
-             "before an entry of its own term is committed: of one server, or of any by joint "
-             "consensus, in which the old and the new majority must both agree.",
-             "Raft, section 6; thesis, chapter 4"},
-            {"A snapshot of the state takes the place of old entries; a follower that needs those "
-             "gets the snapshot.",
-             "Raft, section 7"}},
+       .summary = "A replicated log under one leader; a production engine.",
+       .steps = {{"A node that hears from no leader for a random timeout runs a pre-vote, then "
+                  "starts a new term and requests votes.",
+                  "Raft, section 5.2; thesis, section 9.6"},
+                 {"A voter grants one vote per term, to a candidate whose log is at least as up to "
+                  "date as its own.",
+                  "Raft, sections 5.2 and 5.4.1"},
+                 {"A candidate with votes from a majority becomes leader and sends heartbeats.",
+                  "Raft, section 5.2"},
+                 {"The leader appends client writes to its log and sends them to all followers.",
+                  "Raft, section 5.3"},
+                 {"A follower appends entries that continue its log, truncates entries that "
+                  "conflict with the leader's, and acknowledges what is durable.",
+                  "Raft, section 5.3"},
+                 {"An entry of the leader's term that a majority holds is committed, with all "
+                  "entries before it; committed entries are applied in order.",
+                  "Raft, sections 5.3 and 5.4.2"},
+                 {"A node that sees a higher term becomes a follower; a leader without a majority "
+                  "steps down.",
+                  "Raft, section 5.1; thesis, section 6.2"},
+                 {"The leader serves reads from its state, under a lease from a majority or after "
+                  "a majority confirms its leadership (read index).",
+                  "thesis, sections 6.4 and 6.4.1"},
+                 {"The leader changes the voters with a log entry, one change at a time and only "
+                  "after an entry of its term is committed. It changes one server, or any number "
+                  "by joint consensus, in which the old and the new majority must both agree.",
+                  "Raft, section 6; thesis, chapter 4"},
+                 {"A snapshot replaces old log entries; a follower that needs those entries gets "
+                  "the snapshot.",
+                  "Raft, section 7"}},
        .parameters = engine::cluster_parameters(
            {"vote_twice", "vote_before_durable", "ack_before_durable", "no_config_guard"}),
        .scenarios = raft_scenarios(),

@@ -179,11 +179,10 @@ void plot(const RunContext& context, const Record& record, std::vector<Plot>& pl
     }
     curves.emplace_back(name, std::move(mean));
   }
-  plots.push_back(plot_of("stale",
-                          "Entries that are stale somewhere, against the methods in ideal rounds",
-                          "stale entries", &Round::stale, curves));
-  plots.push_back(
-      plot_of("bytes", "Bytes that were sent in a round", "bytes", &Round::bytes, curves));
+  plots.push_back(plot_of(
+      "stale", "Entries that are stale on some node, compared with each method in ideal rounds",
+      "stale entries", &Round::stale, curves));
+  plots.push_back(plot_of("bytes", "Bytes sent per round", "bytes", &Round::bytes, curves));
 }
 
 }  // namespace ostraka::lab::reconciliation_detail

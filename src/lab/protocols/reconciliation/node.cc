@@ -103,7 +103,7 @@ void Node::begin(base::Instant now, bool is_restart, Effects& effects) {
   if (is_restart) {
     const std::vector<Delta> known = store_.all();
     effects.output("recovers", {{"deltas", to_list(known)}},
-                   fmt::format("comes back with {} entries", known.size()));
+                   fmt::format("restarts with {} entries", known.size()));
     show(effects);
   }
   effects.arm("round", now + plan_.interval);

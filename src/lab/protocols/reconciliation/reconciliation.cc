@@ -39,8 +39,8 @@ void check_digest(const Record& record, const RecordEvent& event, const Views& v
     if (newest[key] <= highest && known[key] < newest[key]) {
       judge.violated(
           "honest_digests", {event.id},
-          fmt::format("{} tells that it knows n{} up to version {}, and does not know "
-                      "k{}, version {}: nobody will send it any more",
+          fmt::format("{} claims to know n{} up to version {}, but lacks k{}, version {}: no node "
+                      "will send it again",
                       record.name_of(event.process), owner + 1, highest, key + 1, newest[key]));
     }
   }
@@ -65,9 +65,9 @@ void check_end(const Record& record, const Views& views, Judge& judge) {
       }
     }
   }
-  judge.eventually("converges", stale == 0, {},
-                   stale == 0 ? "everyone knows the same"
-                              : fmt::format("{} entries are older than somewhere else", stale));
+  judge.eventually(
+      "converges", stale == 0, {},
+      stale == 0 ? "all nodes have the same entries" : fmt::format("{} entries are stale", stale));
 }
 
 void check_reconciliation(const RunContext& context, const Record& record, Judge& judge) {
@@ -110,25 +110,26 @@ std::vector<Scenario> reconciliation_scenarios() {
   return {
       {.name = "scuttlebutt",
        .kind = ScenarioKind::normal,
-       .title =
-           "Digests of one number an owner; each owner's oldest news first, all owners in turn",
+       .title = "Scuttlebutt, breadth: one version per owner in the digest; oldest updates first, "
+                "all owners in turn",
        .set = {}},
       {.name = "depth",
        .kind = ScenarioKind::normal,
-       .title = "Scuttlebutt, where the owner with the most news tells all of it first",
+       .title = "Scuttlebutt, depth: the owner with the most updates is served first",
        .set = {{"method", "scuttle_depth"}}},
       {.name = "precise",
        .kind = ScenarioKind::normal,
-       .title = "Precise reconciliation: digests of one number an entry, the oldest news first",
+       .title = "Precise reconciliation: one version per entry in the digest, oldest updates first",
        .set = {{"method", "precise_oldest"}}},
       {.name = "newest_first",
        .kind = ScenarioKind::normal,
-       .title = "Precise, the newest news first: right, but while changes go on the old ones wait",
+       .title =
+           "Precise, newest updates first: correct, but old updates starve while writes continue",
        .set = {{"method", "precise_newest"}, {"mtu", "300"}, {"rounds", "30"}}},
       {.name = "gaps",
        .kind = ScenarioKind::famous_failure,
-       .title = "Digests of one number an owner, but the newest first: what was left out is never "
-                "sent again",
+       .title =
+           "One version per owner, but newest updates first: skipped updates are never sent again",
        .set = {{"method", "scuttle_gaps"}, {"mtu", "256"}},
        .expect = {{"honest_digests", Verdict::violated}, {"converges", Verdict::violated}}},
       {.name = "no_gaps",
@@ -137,11 +138,12 @@ std::vector<Scenario> reconciliation_scenarios() {
        .set = {{"mtu", "256"}, {"rounds", "30"}}},
       {.name = "losses",
        .kind = ScenarioKind::normal,
-       .title = "One message of five is lost: the next meetings make up for it",
+       .title = "One message in five is lost: later exchanges repair the loss",
        .set = {{"loss", "20"}, {"rounds", "30"}}},
       {.name = "cut_off",
        .kind = ScenarioKind::famous_fix,
-       .title = "Two nodes are cut off while all write; then they catch up, in bounded messages",
+       .title = "Two nodes are partitioned while all nodes write; then they catch up in bounded "
+                "messages",
        .set = {{"rounds", "30"}},
        .interventions = {"partition n1,n2|n3,n4,n5 at 60ms until 500ms"}},
   };
@@ -149,22 +151,22 @@ std::vector<Scenario> reconciliation_scenarios() {
 
 std::vector<Parameter> parameters() {
   return {
-      {"nodes", 2, 12, 5, "", "n1, n2, …"},
+      {"nodes", 2, 12, 5, "", "number of nodes n1, n2, …"},
       {"method",
        0,
        4,
        2,
        "",
-       "what a digest says, and what goes first",
+       "digest format and order of updates",
        {"precise_oldest", "precise_newest", "scuttle_breadth", "scuttle_depth", "scuttle_gaps"}},
       {"keys", 1, 16, 4, "", "entries of each node"},
       {"writers", 1, 12, 12, "", "how many nodes change their entries"},
       {"updates", 1, 8, 2, "", "changes of each writer in a busy round"},
       {"busy", 1, 50, 6, "", "rounds in which writers write"},
-      {"rounds", 1, 100, 18, "", "then the run ends"},
-      {"interval", 10, 10'000, 50, "ms", "from round to round"},
-      {"size", 1, 200, 60, "bytes", "of an entry's value"},
-      {"mtu", 256, 10'000, 512, "bytes", "of the longest message"}};
+      {"rounds", 1, 100, 18, "", "number of rounds before the run ends"},
+      {"interval", 10, 10'000, 50, "ms", "interval between rounds"},
+      {"size", 1, 200, 60, "bytes", "size of an entry's value"},
+      {"mtu", 256, 10'000, 512, "bytes", "maximum message size"}};
 }
 
 }  // namespace
@@ -175,30 +177,32 @@ const Declaration& reconciliation() {
       .title = "Reconciliation",
       .family = "gossip",
       .summary = "Anti-entropy over many entries in bounded messages: precise and Scuttlebutt.",
-      .assumptions = {"Processes crash and come back with their stable storage; none lies.",
-                      "Messages may be lost, duplicated, late and out of order.",
-                      "Everyone knows everyone, and draws partners evenly.",
-                      "An entry is changed by its owner alone, which counts its changes."},
+      .assumptions =
+          {"Processes crash and restart with their stable storage; there are no Byzantine faults.",
+           "Messages may be lost, duplicated, delayed and reordered.",
+           "Every node knows all others and picks peers uniformly at random.",
+           "Only its owner changes an entry, and the owner numbers its changes."},
       .steps = {{"A node changes an entry of its own: the entry takes the owner's next version.",
                  "van Renesse et al. 2008, section 2"},
-                {"Once a round a node sends a drawn one its digest: of each entry the version it "
-                 "knows (precise), or of each owner the highest version (Scuttlebutt).",
+                {"Once per round a node sends its digest to a random peer: the version of each "
+                 "entry (precise), or the highest version of each owner (Scuttlebutt).",
                  "van Renesse et al. 2008, sections 3.1 and 3.2"},
-                {"Who sees in a digest what it does not know answers with its own.",
+                {"A node that sees unknown versions in a digest replies with its own digest.",
                  "van Renesse et al. 2008, section 2"},
-                {"Who has a digest sends what is newer than it, as much as a message holds: in any "
-                 "order (precise), or of each owner the lower versions first (Scuttlebutt).",
+                {"A node that receives a digest sends the newer entries that fit in one message: "
+                 "in any order (precise), or each owner's lowest versions first (Scuttlebutt).",
                  "van Renesse et al. 2008, sections 3.1 and 3.2"},
-                {"A node takes what is newer than its own.", "van Renesse et al. 2008, section 2"}},
+                {"A node stores the entries that are newer than its own.",
+                 "van Renesse et al. 2008, section 2"}},
       .parameters = parameters(),
       .defaults = {{"delay_min", "2"}, {"delay_max", "8"}, {"time_limit", "20000"}},
       .properties = {{"no_invention", PropertyKind::safety,
-                      "Who knows a version of an entry has what its owner wrote."},
+                      "A node that has a version of an entry has the value that the owner wrote."},
                      {"honest_digests", PropertyKind::safety,
-                      "What a digest says is known is known."},
+                      "A node has every version that its digest claims."},
                      {"bounded", PropertyKind::safety, "No message is longer than the MTU."},
                      {"converges", PropertyKind::liveness,
-                      "Everyone who is up comes to know the newest version of every entry."}},
+                      "Every running node eventually has the newest version of every entry."}},
       .scenarios = reconciliation_scenarios(),
       .make = make_reconciliation,
       .check = check_reconciliation,

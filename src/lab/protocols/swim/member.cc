@@ -89,7 +89,7 @@ void Member::step(const Event& event, Effects& effects) {
       read(event.now, got->from, bytes, effects);
     } else {
       if (unread_.empty()) {
-        effects.note("slow", "is too busy to read its messages; its timers go on");
+        effects.note("slow", "is too busy to read its messages; its timers keep running");
         effects.arm("catch_up", slow_until_);
       }
       unread_.emplace_back(got->from, bytes);
@@ -105,8 +105,8 @@ void Member::step(const Event& event, Effects& effects) {
   carry_out(effects);
   if (swim_.slowdown() > slowdown) {
     effects.at(health);
-    effects.note("health",
-                 fmt::format("doubts itself: takes {} times as long", 1 + swim_.slowdown()));
+    effects.note("health", fmt::format("lowers its local health: timeouts are {} times as long",
+                                       1 + swim_.slowdown()));
   }
   show_beliefs(effects);
   effects.arm("probe", swim_.deadline());
@@ -117,7 +117,7 @@ void Member::read(base::Instant now, ProcessId from, const std::string& bytes, E
   swim_.receive(now, NodeId(from.value()), protocol::swim::decode_packet(bytes).value(), wanted_);
   if (const std::uint64_t raised = swim_.view().own().incarnation; raised != before) {
     effects.at(refutation);
-    effects.note("refute", fmt::format("refutes what is said of it: incarnation {}", raised));
+    effects.note("refute", fmt::format("refutes the rumour with incarnation {}", raised));
   }
 }
 
@@ -126,7 +126,7 @@ void Member::carry_out(Effects& effects) {
     constexpr std::array kStepOfState{refutation, suspicion, verdict};
     effects.at(kStepOfState.at(static_cast<std::size_t>(change.state)));
     effects.output(std::string(name_of(change.state)), {{"member", change.member.value()}},
-                   fmt::format("holds {} {}", member_name(change.member), name_of(change.state)));
+                   fmt::format("marks {} {}", member_name(change.member), name_of(change.state)));
   }
   for (const protocol::swim::Send& send : std::exchange(wanted_.sends, {})) {
     Message message = swim_message(send.packet);

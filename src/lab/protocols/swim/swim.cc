@@ -37,7 +37,7 @@ void check_accuracy(const RunContext& context, const Record& record, Judge& judg
     } else if (event.kind == EventKind::output && event.topic == "dead" &&
                !troubled.contains(member_in(event))) {
       judge.violated("accuracy", {event.id},
-                     fmt::format("{} holds {} dead, which has been healthy all the time",
+                     fmt::format("{} marks {} dead, although it was always healthy",
                                  record.name_of(event.process), record.name_of(member_in(event))));
     }
   }
@@ -85,7 +85,7 @@ void check_swim(const RunContext& context, const Record& record, Judge& judge) {
 std::vector<Scenario> swim_scenarios() {
   return {{.name = "crash",
            .kind = ScenarioKind::normal,
-           .title = "A member crashes: probed, probed by others, suspected, confirmed, dead",
+           .title = "A member crashes: direct probe, indirect probes, suspected, confirmed, dead",
            .set = even({{"time_limit", "1500"}}),
            .interventions = {"crash n4 at 150ms"}},
           {.name = "bad_link",
@@ -95,21 +95,22 @@ std::vector<Scenario> swim_scenarios() {
            .interventions = {"partition n1|n2 at 150ms until 750ms"}},
           {.name = "refuted",
            .kind = ScenarioKind::normal,
-           .title = "A member stands still for a moment, is suspected, and refutes it",
+           .title = "A member pauses briefly, is suspected, and refutes the suspicion",
            .set = even({{"suspicion", "6"}, {"time_limit", "1500"}}),
            .interventions = {"pause n3 at 150ms for 400ms"}},
           {.name = "slow_node",
            .kind = ScenarioKind::famous_failure,
-           .title = "A slow member reads no answers, and takes healthy ones for dead",
+           .title = "A slow member reads no acks, and declares healthy members dead",
            .set = even({{"slow_n1", "1300"}, {"local_health", "0"}}),
            .expect = {{"accuracy", Verdict::violated}}},
           {.name = "local_health",
            .kind = ScenarioKind::famous_fix,
-           .title = "The same member with local health: not even nacks come, so it doubts itself",
+           .title = "The same member with local health awareness: it misses even nacks, so it "
+                    "extends its timeouts",
            .set = even({{"slow_n1", "1300"}})},
           {.name = "split",
            .kind = ScenarioKind::normal,
-           .title = "Two halves hold each other dead, and find each other when the split heals",
+           .title = "Two sides of a partition declare each other dead, and rejoin when it heals",
            .set = even({{"local_health", "0"}}),
            .interventions = {"partition n1,n2|n3,n4 at 150ms until 1500ms"}}};
 }
@@ -119,46 +120,49 @@ std::vector<Scenario> swim_scenarios() {
 const Declaration& swim() {
   static const Declaration kDeclaration{
       .name = "swim",
-      .title = "SWIM: who is alive",
+      .title = "SWIM failure detection",
       .family = "gossip",
-      .summary = "Each member probes one other a period, and what they find spreads on the probes.",
-      .assumptions = {"Messages may be lost, doubled and late; members crash, pause and are slow.",
-                      "Everybody knows who is a member. Nothing is kept over a crash."},
-      .steps = {{"Each period a member pings the next of the others, in an order that it draws. "
-                 "Pings and acks carry the latest rumours.",
+      .summary =
+          "Each member probes one other member per period, and the results spread on the probes.",
+      .assumptions =
+          {"Messages may be lost, duplicated and delayed; members may crash, pause or be slow.",
+           "Every member knows the member list. No state survives a crash."},
+      .steps = {{"In each period a member pings the next member in a random order. Pings and acks "
+                 "carry the latest rumours.",
                  "Das et al. 2002, probing in rounds and dissemination by infection"},
-                {"When the ack is overdue it asks helpers to ping for it. They pass the ack on, or "
-                 "send a nack.",
+                {"When the ack is overdue, the member asks helpers to ping the target. They "
+                 "forward the ack or send a nack.",
                  "Das et al. 2002, indirect probes; Hayashibara et al. 2004, the time-out"},
-                {"Without any ack the target is suspect, and the rumour of it spreads.",
+                {"Without any ack the target is suspected, and the suspicion spreads as a rumour.",
                  "Das et al. 2002, suspicion"},
-                {"A member that hears itself accused raises its incarnation, which outweighs all "
-                 "that was said of the lower ones.",
+                {"A member that learns it is suspected raises its incarnation, which overrides all "
+                 "rumours about lower incarnations.",
                  "Das et al. 2002, suspicion"},
-                {"A suspect that does not refute in time is dead; the more accusers, the sooner.",
+                {"A suspect that does not refute in time is declared dead; more confirmations "
+                 "shorten the timeout.",
                  "Dadgar et al. 2018, local health aware suspicion"},
-                {"A member that misses even nacks, or has to refute, stretches its periods and "
-                 "time-outs. Each ack takes some of that back.",
+                {"A member that misses even nacks, or has to refute, extends its periods and "
+                 "timeouts. Each ack shortens them again.",
                  "Dadgar et al. 2018, local health aware probe"},
-                {"The dead are pinged when it is their turn, and now and then two members exchange "
-                 "all that they believe.",
+                {"Dead members are still pinged in turn, and pairs of members periodically "
+                 "exchange their full state.",
                  "Demers et al. 1987, anti-entropy"}},
-      .parameters = {{"members", 2, 12, 4, "", "processes n1, n2, …"},
-                     {"period", 20, 2'000, 100, "ms", "from one probe to the next"},
-                     {"helpers", 0, 5, 2, "", "asked to ping who does not answer"},
-                     {"suspicion", 1, 30, 3, "", "periods that a confirmed suspicion lasts"},
-                     {"stretch", 1, 10, 2, "", "times as long lasts one that nobody confirms"},
-                     {"local_health", 0, 8, 3, "",
-                      "how far a member may slow itself down; 0: not at all"},
-                     {"slow_n1", 0, 10'000, 0, "ms",
-                      "for so long from 200 ms on, n1 reads no message"}},
+      .parameters =
+          {{"members", 2, 12, 4, "", "number of nodes n1, n2, …"},
+           {"period", 20, 2'000, 100, "ms", "interval between probes"},
+           {"helpers", 0, 5, 2, "", "number of helpers for an indirect probe"},
+           {"suspicion", 1, 30, 3, "", "periods that a confirmed suspicion lasts"},
+           {"stretch", 1, 10, 2, "", "factor by which an unconfirmed suspicion lasts longer"},
+           {"local_health", 0, 8, 3, "", "how far a member may slow itself down; 0: not at all"},
+           {"slow_n1", 0, 10'000, 0, "ms", "how long n1 reads no messages, starting at 200 ms"}},
       .defaults = {{"time_limit", "2500"}},
       .properties = {{"accuracy", PropertyKind::safety,
-                      "While the network is whole, nobody holds a member dead that has never "
-                      "crashed, paused or been slow."},
+                      "Without a partition, no member is declared dead unless it has crashed, "
+                      "paused or been slow."},
                      {"completeness", PropertyKind::liveness,
-                      "All who run hold dead all who are down."},
-                     {"recovery", PropertyKind::liveness, "All who run hold each other alive."}},
+                      "Every running member marks every crashed member dead."},
+                     {"recovery", PropertyKind::liveness,
+                      "All running members mark each other alive."}},
       .scenarios = swim_scenarios(),
       .make = make_swim,
       .check = check_swim};

@@ -29,7 +29,7 @@ void Participant::step(const Event& event, Effects& effects) {
     on_message(received->from, *received->message, event.now, effects);
   } else if (std::holds_alternative<Input>(event.body)) {
     is_refusing_ = true;
-    effects.note("refusal", "cannot do its part");
+    effects.note("refusal", "cannot prepare");
   } else if (const auto* timer = std::get_if<TimerFired>(&event.body)) {
     on_timer(timer->name, event.now, effects);
   } else if (std::holds_alternative<Started>(event.body)) {
@@ -55,7 +55,7 @@ void Participant::recover(base::Instant now, Effects& effects) {
   }
   effects.at(Step::recover);
   if (state_ == State::working) {
-    decide(false, "finds no vote in its log: undoes its part", effects);
+    decide(false, "finds no vote in its log: rolls back", effects);
   } else if (termination_ == Termination::quorum) {
     arm_silence(now, effects);
   } else {
@@ -100,7 +100,7 @@ void Participant::on_timer(const std::string& name, base::Instant now, Effects& 
   } else if (termination_ == Termination::quorum) {
     wait_on(now, "less than a majority could be prepared: must not decide", effects);
   } else {
-    conclude(true, "takes those that do not answer for crashed: commits", effects);
+    conclude(true, "assumes that silent participants have crashed: commits", effects);
   }
 }
 
@@ -178,8 +178,8 @@ void Participant::on_silence(base::Instant now, Effects& effects) {
   effects.at(Step::conclude);
   const bool is_commit = state_ == State::pre_committed;
   decide(is_commit,
-         is_commit ? "hears nothing and is pre-committed: commits alone"
-                   : "hears nothing and is not pre-committed: aborts alone",
+         is_commit ? "times out while pre-committed: commits alone"
+                   : "times out while not pre-committed: aborts alone",
          effects);
 }
 
@@ -187,7 +187,7 @@ void Participant::take_over(base::Instant now, Effects& effects) {
   backup_ = Backup::asks_states;
   answers_ = {{self_, state_}};
   effects.at(Step::take_over);
-  effects.note("take_over", "hears nothing: takes the coordinator's place and asks for states");
+  effects.note("take_over", "times out: becomes coordinator and asks for states");
   for (std::uint32_t i = 0; i < participants_; ++i) {
     if (const ProcessId other{2 + i}; other != self_) {
       effects.send(other, "state_request");
@@ -212,8 +212,7 @@ void Participant::choose(base::Instant now, Effects& effects) {
     if (ready > 0) {
       prepare(State::pre_committed, now, effects);
     } else {
-      conclude(false, "nobody that answers is pre-committed, so nobody has committed: aborts",
-               effects);
+      conclude(false, "no reply is pre-committed, so nobody has committed: aborts", effects);
     }
   } else if (ready > 0 && ready + uncertain >= quorum()) {
     prepare(State::pre_committed, now, effects);

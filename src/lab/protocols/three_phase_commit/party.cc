@@ -131,7 +131,7 @@ void Coordinator::on_vote(ProcessId from, bool is_yes, base::Instant now, Effect
 
 void Coordinator::on_acks_late(base::Instant now, Effects& effects) {
   if (termination_ != Termination::quorum) {
-    finish(true, "takes those that do not answer for crashed: commits", effects);
+    finish(true, "assumes that silent participants have crashed: commits", effects);
   } else if (heard_.size() >= quorum()) {
     finish(true, "a majority is pre-committed: commits", effects);
   } else {

@@ -25,35 +25,36 @@ std::vector<Scenario> three_phase_commit_scenarios() {
   return {
       {.name = "all_yes",
        .kind = ScenarioKind::normal,
-       .title = "Everyone votes yes: one round trip more than two-phase commit"},
+       .title = "Everyone votes yes: one more round trip than two-phase commit"},
       {.name = "one_no",
        .kind = ScenarioKind::normal,
        .title = "One participant votes no: everyone aborts",
        .inputs = {refuse("p2")}},
       {.name = "coordinator_dies",
        .kind = ScenarioKind::famous_fix,
-       .title = "The coordinator dies after the votes, where two-phase commit blocks: p1 takes "
-                "over",
+       .title =
+           "The coordinator crashes after the votes, where two-phase commit blocks: p1 takes over",
        .set = kEven,
        .interventions = {"crash c at 15ms"}},
       {.name = "one_pre_committed",
        .kind = ScenarioKind::famous_fix,
-       .title = "It dies when only p1 is pre-committed: p1 takes over and brings the others along",
+       .title = "The coordinator crashes when only p1 is pre-committed: p1 takes over and "
+                "pre-commits the others",
        .set = kEven,
        .interventions = kOnePreCommitted},
       {.name = "backup_dies",
        .kind = ScenarioKind::normal,
-       .title = "The substitute dies as well: the next one finishes",
+       .title = "The backup coordinator crashes too: the next participant finishes",
        .set = kEven,
        .interventions = {"crash c at 15ms", "crash p1 at 315ms"}},
       {.name = "participant_returns",
        .kind = ScenarioKind::normal,
-       .title = "A participant dies after its vote and asks for the outcome when it is back",
+       .title = "A participant crashes after its vote and asks for the outcome when it restarts",
        .set = kEven,
        .interventions = {"crash p3 at 15ms", "restart p3 at 600ms"}},
       {.name = "time_outs_only",
        .kind = ScenarioKind::famous_failure,
-       .title = "Time-outs without a substitute, as it is often told: p1 commits, p2 aborts",
+       .title = "Timeouts without a termination protocol, as often taught: p1 commits, p2 aborts",
        .set = even({{"termination", "time_outs"}}),
        .interventions = kOnePreCommitted,
        .expect = {{"agreement", Verdict::violated}}},
@@ -84,48 +85,47 @@ const Declaration& three_phase_commit() {
   static const Declaration kDeclaration = commit::declare(
       {.name = "three_phase_commit",
        .title = "Three-phase commit",
-       .summary = "A phase between vote and commit, so that a crash of the coordinator blocks "
-                  "nobody; a partition splits the decision.",
-       .assumptions =
-           {"Processes crash and come back with what they had on stable storage; none "
-            "lies, and not all are down at once.",
-            "The network loses nothing, and every message arrives in less than a quarter "
-            "of the patience: silence means a crash.",
-            "With termination=quorum neither is assumed for safety."},
+       .summary = "An extra phase between vote and commit avoids blocking when the coordinator "
+                  "crashes, but a partition can split the decision.",
+       .assumptions = {"Processes crash and restart with their stable storage, but never all at "
+                       "once; there are no Byzantine faults.",
+                       "The network loses nothing, and every message arrives within a quarter of "
+                       "the timeout (patience): silence means a crash.",
+                       "With termination=quorum neither is assumed for safety."},
        .steps = {{"The coordinator asks every participant whether it can commit.",
                   "Skeen 1981, section 5 (figure 4: central site protocol)"},
-                 {"A participant that can writes its vote down and votes yes; else it aborts and "
-                  "votes no.",
+                 {"A participant that can commit logs its vote and votes yes; otherwise it aborts "
+                  "and votes no.",
                   "Skeen 1981, section 5"},
-                 {"With all votes yes the coordinator sends pre-commit; on a no or a time-out it "
-                  "decides to abort.",
+                 {"If all votes are yes, the coordinator sends pre-commit; on a no or a timeout it "
+                  "aborts.",
                   "Skeen 1981, section 5"},
                  {"A participant that is pre-committed knows that all have voted yes, and "
                   "acknowledges.",
                   "Skeen 1981, section 5"},
                  {"When everyone is pre-committed, or down, the coordinator commits.",
                   "Bernstein, Hadzilacos, Goodman 1987, section 7.5"},
-                 {"A participant that hears nothing takes the coordinator's place and asks the "
-                  "others for their states.",
+                 {"A participant that times out becomes coordinator and asks the others for their "
+                  "states.",
                   "Skeen 1981, section 6 (termination protocol)"},
-                 {"If one has decided, all decide so; if one is pre-committed, the others are "
-                  "pre-committed, then all commit; else all abort.",
+                 {"If any participant has decided, all adopt its decision. If any is "
+                  "pre-committed, the others pre-commit and all commit. Otherwise all abort.",
                   "Bernstein, Hadzilacos, Goodman 1987, section 7.5 (rules TR1 to TR4)"},
-                 {"Who comes back in doubt asks for the outcome.",
+                 {"A participant that restarts in doubt asks for the outcome.",
                   "Bernstein, Hadzilacos, Goodman 1987, section 7.5"},
-                 {"With quorums, commit needs a majority that is pre-committed, abort a majority "
-                  "that is pre-aborted; nobody goes from one to the other.",
+                 {"With quorums, commit needs a pre-committed majority and abort a pre-aborted "
+                  "majority; no process moves between these two states.",
                   "Skeen 1982, A Quorum-Based Commit Protocol"}},
        .parameters = {commit::participants_parameter(),
                       {"patience", 5, 10'000, 100, "ms",
-                       "the coordinator waits so long for answers; p1 takes over after three times "
-                       "as long, p2 after six times, …"},
+                       "coordinator's timeout for replies; p1 takes over after three timeouts, p2 "
+                       "after six, …"},
                       {"termination",
                        0,
                        2,
                        1,
                        "",
-                       "what a participant does that hears nothing",
+                       "termination protocol of a participant that times out",
                        {"time_outs", "elected", "quorum"}}},
        .defaults = {{"time_limit", "5000"}},
        .scenarios = three_phase_commit_scenarios(),

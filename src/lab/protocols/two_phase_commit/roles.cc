@@ -164,7 +164,7 @@ void Participant::send_vote(bool is_yes, Effects& effects) {
 void Participant::on_commit(Effects& effects) {
   effects.at(Step::obey);
   if (state() == State::aborted) {
-    effects.note("contradiction", "is told to commit what it has undone");
+    effects.note("contradiction", "receives commit after it has rolled back");
     effects.send(kCoordinator, "ack");
     return;
   }

@@ -35,24 +35,26 @@ std::vector<Scenario> two_phase_commit_scenarios() {
        .interventions = {"crash p3 at 1ms", "restart p3 at 500ms"}},
       {.name = "blocked",
        .kind = ScenarioKind::famous_failure,
-       .title = "The coordinator dies after the votes: everyone waits, with locks held",
+       .title =
+           "The coordinator crashes after the votes: all participants block, holding their locks",
        .set = kEven,
        .interventions = {"crash c at 15ms"},
        .expect = {{"termination", Verdict::open}}},
       {.name = "coordinator_returns",
        .kind = ScenarioKind::famous_fix,
-       .title = "It comes back and finds nothing in its log: presumed abort frees everyone",
+       .title = "The coordinator restarts and finds nothing in its log: presumed abort unblocks "
+                "all participants",
        .set = kEven,
        .interventions = {"crash c at 15ms", "restart c at 600ms"}},
       {.name = "one_knows",
        .kind = ScenarioKind::famous_failure,
-       .title = "The coordinator dies when only p1 knows of the commit: p2 and p3 wait",
+       .title = "The coordinator crashes when only p1 knows of the commit: p2 and p3 block",
        .set = kEven,
        .interventions = kOneKnows,
        .expect = {{"termination", Verdict::open}}},
       {.name = "ask_each_other",
        .kind = ScenarioKind::famous_fix,
-       .title = "The same, but who is in doubt asks the other participants too: p1 tells",
+       .title = "The same with cooperative termination: p2 and p3 learn the outcome from p1",
        .set = kEvenCooperative,
        .interventions = kOneKnows},
       {.name = "all_in_doubt",
@@ -69,7 +71,7 @@ std::vector<Scenario> two_phase_commit_scenarios() {
        .expect = {{"agreement", Verdict::violated}}},
       {.name = "forced_vote",
        .kind = ScenarioKind::famous_fix,
-       .title = "The same crash with the vote in the log: p2 comes back in doubt and commits",
+       .title = "The same crash with the vote in the log: p2 restarts in doubt and commits",
        .set = kEven,
        .interventions = kVoterCrashes},
       commit::lossy(),
@@ -82,44 +84,49 @@ const Declaration& two_phase_commit() {
   static const Declaration kDeclaration = commit::declare(
       {.name = "two_phase_commit",
        .title = "Two-phase commit",
-       .summary =
-           "All participants of a transaction commit, or all abort; who has voted yes waits.",
-       .assumptions = commit::assumptions(
-           "Each participant has done its part and can still undo it; one coordinator, which comes "
-           "back some time."),
+       .summary = "All participants of a transaction commit, or all abort; a participant that "
+                  "voted yes must wait for the decision.",
+       .assumptions =
+           commit::assumptions("Each participant has done its work and can still roll it back. "
+                               "There is one coordinator, which eventually restarts."),
        .steps =
            {{"The coordinator asks every participant to prepare.",
              "Mohan, Lindsay, Obermarck 1986, section 2.1"},
             {"A participant that can commit forces its vote to the log and votes yes; else it "
              "aborts and votes no.",
              "Mohan, Lindsay, Obermarck 1986, section 2.1"},
-            {"With all votes yes the coordinator forces commit to its log and tells all; on a "
-             "no or a time-out it tells abort, and writes nothing.",
+            {"If all votes are yes, the coordinator forces commit to its log and notifies all; on "
+             "a no or a timeout it sends abort and logs nothing.",
              "Mohan, Lindsay, Obermarck 1986, section 3.1 (presumed abort)"},
-            {"A participant does what it is told, and acknowledges a commit when its log has "
-             "it.",
+            {"A participant applies the decision, and acknowledges a commit once it is logged.",
              "Mohan, Lindsay, Obermarck 1986, section 2.1"},
             {"With all acknowledgements the coordinator forgets the transaction.",
              "Mohan, Lindsay, Obermarck 1986, section 2.1"},
-            {"Who has voted yes and hears nothing asks the coordinator, which answers abort if "
-             "it knows of no commit.",
+            {"A participant that voted yes and times out asks the coordinator, which replies abort "
+             "if it knows of no commit.",
              "Mohan, Lindsay, Obermarck 1986, section 3.1 (presumed abort)"},
-            {"It may ask the other participants too: one who knows tells, one who has not "
-             "voted aborts; if all are in doubt, nobody can help.",
+            {"It may also ask the other participants. A participant that knows the outcome reports "
+             "it, and a participant that has not voted aborts; if all are in doubt, they stay "
+             "blocked.",
              "Bernstein, Hadzilacos, Goodman 1987, section 7.4 (cooperative termination)"}},
-       .parameters =
-           {commit::participants_parameter(),
-            {"patience", 5, 10'000, 100, "ms",
-             "the coordinator waits so long for votes, a participant in doubt twice as "
-             "long before it asks"},
-            {"termination", 0, 1, 0, "", "whom one in doubt asks", {"coordinator", "cooperative"}},
-            {"log",
-             0,
-             1,
-             0,
-             "",
-             "whether a vote is durable before it is sent",
-             {"forced", "unforced"}}},
+       .parameters = {commit::participants_parameter(),
+                      {"patience", 5, 10'000, 100, "ms",
+                       "coordinator's timeout for votes; a participant in doubt waits twice as "
+                       "long before it asks"},
+                      {"termination",
+                       0,
+                       1,
+                       0,
+                       "",
+                       "whom a participant in doubt asks",
+                       {"coordinator", "cooperative"}},
+                      {"log",
+                       0,
+                       1,
+                       0,
+                       "",
+                       "whether a vote is durable before it is sent",
+                       {"forced", "unforced"}}},
        .scenarios = two_phase_commit_scenarios(),
        .make = make_two_phase_commit});
   return kDeclaration;

@@ -212,7 +212,7 @@ void check_losses(const Record& record, const RecordEvent& stored,
           return seen.has(each, value);
         })) {
       judge.violated("no_lost_write", {seen.write_of(value), stored.id},
-                     fmt::format("{} drops {}, which nobody has read and replaced",
+                     fmt::format("{} drops {}, which no client has read and replaced",
                                  record.name_of(stored.process), value));
     }
   }
@@ -269,7 +269,7 @@ void check_version_vectors(const RunContext& context, const Record& record, Judg
 void plot_version_vectors(const RunContext& context, const Record& record,
                           std::vector<Plot>& plots) {
   Plot plot{.name = "siblings",
-            .title = "Values kept side by side",
+            .title = "Siblings kept",
             .x_label = "true time, ms",
             .y_label = "values"};
   for (std::uint32_t i = 1; i <= Cast(context.parameters).servers; ++i) {
@@ -308,10 +308,10 @@ std::vector<Setting> steady_with(std::vector<Setting> more) {
 std::vector<Scenario> version_vectors_scenarios() {
   return {{.name = "exchange",
            .kind = ScenarioKind::normal,
-           .title = "Two clients read and write through two servers as it comes"},
+           .title = "Two clients read and write through two servers at random times"},
           {.name = "last_write",
            .kind = ScenarioKind::famous_failure,
-           .title = "Time stamps, the last write wins: the other is lost without a word",
+           .title = "Timestamps, last writer wins: the other write is silently lost",
            .set = steady_with({{"stamping", "last_write"}}),
            .inputs = two_blind_writes(2),
            .expect = {{"no_lost_write", Verdict::violated}}},
@@ -351,37 +351,38 @@ const Declaration& version_vectors() {
       .name = "version_vectors",
       .title = "Version vectors and dotted version vectors",
       .family = "time and order",
-      .summary = "Which of two writes has seen the other: replace, or keep both.",
+      .summary =
+          "Detects whether one write has seen another, to replace the old value or keep both as "
+          "siblings.",
       .assumptions =
           {"A client has seen what it last read, and hands the context of that read to its write.",
-           "A write reaches its server at most once: one that arrives twice is two writes.",
-           "A server comes back from a crash with what it had on stable storage.",
-           "Copies between servers arrive; nothing repeats those that are lost."},
-      .steps =
-          {{"A read gives all values that are kept, and a context: a vector of what was seen.",
-            "DeCandia and others 2007, section 4.4; Preguica and others 2010, section 2"},
-           {"A write carries the context of the last read.",
-            "DeCandia and others 2007, section 4.4; Preguica and others 2010, section 2"},
-           {"The server makes a new event for the write, drops what the context covers and keeps "
-            "the rest beside it.",
-            "Preguica and others 2010, section 4"},
-           {"Servers send each other what they keep; of two versions one is dropped only if the "
-            "other's writer had seen it.",
-            "Preguica and others 2010, section 4"}},
-      .parameters = {{"servers", 1, 4, 2, "", "processes s1, s2, …"},
-                     {"clients", 1, 6, 2, "", "processes c1, c2, …"},
-                     {"operations", 0, 100, 24, "", "reads and writes drawn from the seed"},
+           "A write reaches its server at most once: a duplicate counts as a second write.",
+           "A server restarts after a crash with its stable storage.",
+           "Replication messages arrive; lost messages are not resent."},
+      .steps = {{"A read returns all siblings and a context: a vector of the versions seen.",
+                 "DeCandia and others 2007, section 4.4; Preguica and others 2010, section 2"},
+                {"A write carries the context of the last read.",
+                 "DeCandia and others 2007, section 4.4; Preguica and others 2010, section 2"},
+                {"The server creates a new event for the write, drops the versions that the "
+                 "context covers and keeps the rest as siblings.",
+                 "Preguica and others 2010, section 4"},
+                {"Servers exchange their versions; a version is dropped only if the writer of "
+                 "another version had seen it.",
+                 "Preguica and others 2010, section 4"}},
+      .parameters = {{"servers", 1, 4, 2, "", "number of servers s1, s2, …"},
+                     {"clients", 1, 6, 2, "", "number of processes c1, c2, …"},
+                     {"operations", 0, 100, 24, "", "number of random reads and writes"},
                      {"stamping",
                       0,
                       3,
                       0,
                       "",
-                      "of versions",
+                      "versioning scheme",
                       {"dotted", "vector_per_value", "vector_per_server", "last_write"}}},
       .properties = {{"no_lost_write", PropertyKind::safety,
-                      "A value goes only when one comes whose writer had seen it."},
+                      "A value is dropped only for a value whose writer had seen it."},
                      {"true_siblings", PropertyKind::safety,
-                      "No value is kept beside one whose writer had seen it."},
+                      "No value is kept as a sibling of a value whose writer had seen it."},
                      {"convergence", PropertyKind::liveness,
                       "All writes are acknowledged, and all servers keep the same values."}},
       .scenarios = version_vectors_scenarios(),

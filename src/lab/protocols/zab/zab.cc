@@ -60,23 +60,25 @@ const engine::Spec& zab_spec() {
                    {"sync_ack", reads}},
       .timers = {"none", "election", "heartbeat", "deadline"},
       .term_name = "epoch",
-      .traces =
-          {{number(TraceKind::decided), {"decided", elects, "decides for n{a} in round {b}"}},
-           {number(TraceKind::epoch_accepted), {"accept", discovers, "accepts epoch {a} of n{b}"}},
-           {number(TraceKind::epoch_refused),
-            {"refusal",
-             discovers,
-             "refuses epoch {a} of n{b}",
-             {"it holds to a leader", "it is given to another"}}},
-           {number(TraceKind::diff), {"diff", synchronises, "DIFF for n{a} from entry {b}"}},
-           {number(TraceKind::trunc), {"trunc", synchronises, "TRUNC for n{a} from entry {b}"}},
-           {number(TraceKind::truncated), {"cut", synchronises, "cuts its log from entry {a}"}},
-           {number(TraceKind::epoch_adopted), {"adopt", synchronises, "adopts epoch {a}"}},
-           {number(TraceKind::established),
-            {"established", establishes, "epoch {a} is established"}},
-           {number(TraceKind::committed), {"commit", delivers, "commits up to entry {a}"}},
-           {number(TraceKind::given_up), {"gives_up", gives_up}},
-           {number(TraceKind::read_round), {"round", reads, "asks whether it still leads"}}},
+      .traces = {{number(TraceKind::decided), {"decided", elects, "decides for n{a} in round {b}"}},
+                 {number(TraceKind::epoch_accepted),
+                  {"accept", discovers, "accepts epoch {a} of n{b}"}},
+                 {number(TraceKind::epoch_refused),
+                  {"refusal",
+                   discovers,
+                   "refuses epoch {a} of n{b}",
+                   {"it has a live leader", "it belongs to another leader"}}},
+                 {number(TraceKind::diff), {"diff", synchronises, "DIFF for n{a} from entry {b}"}},
+                 {number(TraceKind::trunc),
+                  {"trunc", synchronises, "TRUNC for n{a} from entry {b}"}},
+                 {number(TraceKind::truncated),
+                  {"cut", synchronises, "truncates its log from entry {a}"}},
+                 {number(TraceKind::epoch_adopted), {"adopt", synchronises, "adopts epoch {a}"}},
+                 {number(TraceKind::established),
+                  {"established", establishes, "epoch {a} is established"}},
+                 {number(TraceKind::committed), {"commit", delivers, "commits up to entry {a}"}},
+                 {number(TraceKind::given_up), {"gives_up", gives_up}},
+                 {number(TraceKind::read_round), {"round", reads, "confirms its leadership"}}},
       .propose_step = broadcasts,
       .apply_step = delivers,
       .role_step = elects,
@@ -110,21 +112,20 @@ std::vector<Scenario> zab_scenarios() {
        .inputs = {write(1600, "c1", "x"), write(1800, "c1", "y"), read(2000, "c1")}},
       {.name = "leader_crash",
        .kind = ScenarioKind::normal,
-       .title =
-           "The leader dies with a write under way; a new epoch goes on, the old leader follows",
+       .title = "The leader crashes during a write; a new epoch begins, and the old leader follows",
        .set = {{"time_limit", "7000"}},
        .inputs = {campaign(10, "n1"), write(600, "c1", "x"), write(995, "c1", "y")},
        .interventions = {"crash n1 at 1000ms", "restart n1 at 3500ms"}},
       {.name = "deposed_leader",
        .kind = ScenarioKind::famous_fix,
-       .title =
-           "A deposed leader's proposal is cut by TRUNC when it synchronises with the new epoch",
+       .title = "A deposed leader's proposal is removed by TRUNC when it synchronises with the new "
+                "epoch",
        .set = deposed(),
        .inputs = deposed_inputs(),
        .interventions = deposed_faults()},
       {.name = "snapshot",
        .kind = ScenarioKind::famous_fix,
-       .title = "A follower was away for longer than the leader's log reaches back: SNAP",
+       .title = "A follower needs entries that the leader has compacted: SNAP",
        .set = {{"keep", "3"}, {"time_limit", "5000"}},
        .inputs = {campaign(10, "n1"), write(600, "c1", "a"), write(1100, "c1", "b"),
                   write(1200, "c1", "c"), write(1300, "c1", "d"), write(1400, "c1", "e"),
@@ -132,7 +133,7 @@ std::vector<Scenario> zab_scenarios() {
        .interventions = {"partition n3|n1,n2,c1 at 1000ms until 2500ms"}},
       {.name = "acknowledged_early",
        .kind = ScenarioKind::famous_failure,
-       .title = "Planted bug: a follower acknowledges what is not on disk",
+       .title = "Planted bug: a follower acknowledges an entry before it is durable",
        .set = {{"bug", "ack_before_durable"}, {"disk", "50"}, {"time_limit", "4000"}},
        .inputs = {campaign(10, "n1"), write(1500, "c1", "x")},
        .expect = {{"invariants", Verdict::violated}}},
@@ -151,31 +152,30 @@ const Declaration& zab() {
   static const Declaration kDeclaration = engine::declare(
       {.name = "zab",
        .title = "ZAB",
-       .summary = "Atomic broadcast of one primary at a time, in epochs; an engine of the product.",
+       .summary = "Atomic broadcast by one primary at a time, in epochs; a production engine.",
        .steps =
-           {{"Servers that know no leader tell each other whom they would follow, and change to "
-             "whoever has the later history; a quorum of equal votes decides.",
+           {{"Servers without a leader exchange votes and switch to the candidate with the most "
+             "recent history; a quorum of equal votes decides.",
              "Medeiros, section 4.2"},
-            {"The chosen leader takes an epoch above every epoch that a quorum has accepted, and "
-             "each follower accepts it, which shuts out earlier leaders.",
+            {"The elected leader picks an epoch above all epochs that a quorum has accepted. Each "
+             "follower accepts it, which fences earlier leaders.",
              "Zab, section 4.1; Medeiros, algorithm 1"},
-            {"The leader brings each follower's history to its own: what is missing is sent "
-             "(DIFF), "
-             "what it does not have is cut (TRUNC), or a snapshot is sent (SNAP).",
+            {"The leader synchronises each follower: it sends missing entries (DIFF), truncates "
+             "extra entries (TRUNC), or sends a snapshot (SNAP).",
              "Medeiros, algorithm 2 and section 4.3"},
             {"When a quorum has history and epoch on disk the epoch is established, its history is "
              "delivered, and the leader serves.",
              "Zab, section 4.2"},
-            {"The leader proposes what clients want in one order; followers store it and "
-             "acknowledge what is on disk.",
+            {"The leader proposes client writes in one order; followers store them and acknowledge "
+             "what is durable.",
              "Zab, section 4.3"},
-            {"What a quorum of the epoch has acknowledged is committed, and delivered in order.",
+            {"A proposal that a quorum acknowledges in the epoch is committed and delivered in "
+             "order.",
              "Zab, section 4.3"},
-            {"A leader that no quorum answers gives up its epoch and never takes it up again.",
+            {"A leader that loses its quorum abandons its epoch and never resumes it.",
              "Medeiros, section 4.1"},
-            {"A leader answers reads from its state: by the lease that a quorum's promises give "
-             "it, "
-             "or after a round to a quorum.",
+            {"The leader serves reads from its state, under a lease from a quorum or after a "
+             "quorum confirms its leadership.",
              "docs/design/0006-zab.md"}},
        .parameters = engine::cluster_parameters({"ack_before_durable"}),
        .scenarios = zab_scenarios(),
