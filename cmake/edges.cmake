@@ -49,9 +49,9 @@ ostraka_edges(protocol/testing 1b base model protocol/core)
 ostraka_edges(protocol/raft 1b base model protocol/core protocol/quorum)
 ostraka_edges(protocol/multi_paxos 1b base model protocol/core protocol/quorum)
 ostraka_edges(protocol/zab 1b base model protocol/core protocol/quorum)
-ostraka_edges(protocol/appointed 1b base model protocol/core)
+ostraka_edges(protocol/primary_backup 1b base model protocol/core)
 ostraka_edges(protocol/engines 1b base model protocol/core protocol/raft protocol/multi_paxos
-              protocol/zab protocol/appointed)
+              protocol/zab protocol/primary_backup)
 ostraka_edges(codec 1b base model protocol/core)
 ostraka_edges(rdb 1b base codec)
 ostraka_edges(check 1b base)
@@ -100,7 +100,7 @@ ostraka_edges(lab/testing 5b base)
 ostraka_edges(sim 5b base model protocol/core protocol/quorum port protocol/raft
               protocol/multi_paxos protocol/zab codec check engine_memory sim_ports script wal peer
               versioned kv replica store router gateway/resp gateway/http node lab/core
-              protocol/appointed leaderless cluster)
+              protocol/primary_backup leaderless cluster)
 ostraka_edges(server 5b base model port protocol/engines codec net tls file engine_memory
               engine_rocksdb script gateway/auth gateway/resp cluster node)
 ostraka_edges(bench 5b base model port codec net tls)
@@ -108,7 +108,7 @@ ostraka_edges(console 5b)
 ostraka_edges(client 5b base cluster console net tls)
 ostraka_edges(migrate 5b base client codec console rdb)
 ostraka_edges(lab/protocols 5b base model protocol/core protocol/clock protocol/ring protocol/swim
-              protocol/raft protocol/multi_paxos protocol/zab protocol/appointed port codec
+              protocol/raft protocol/multi_paxos protocol/zab protocol/primary_backup port codec
               engine_memory sim_ports peer router leaderless lab/core)
 ostraka_edges(lab/web 5b base gateway/http lab/core)
 ostraka_edges(cli 5c base model port protocol/engines codec rdb tls file kv backup gateway/resp

@@ -3,26 +3,26 @@ ostraka_module(
   LAYER 3b
   SOURCES
     create.cc
-    folder.cc
-    internal/block.cc
-    internal/kind_writer.cc
-    internal/merged_rows.cc
-    internal/rows_writer.cc
-    internal/run.cc
+    directory.cc
+    format/block.cc
+    format/delta_writer.cc
+    format/merging_iterator.cc
+    format/rows_writer.cc
+    format/sorted_run.cc
     manifest.cc
     part_engine.cc
-    plan.cc
-  HEADERS create.h folder.h manifest.h part_engine.h plan.h
+    restore_plan.cc
+  HEADERS create.h directory.h manifest.h part_engine.h restore_plan.h
   INTERNAL_HEADERS
-    internal/block.h
-    internal/kind_writer.h
-    internal/merged_rows.h
-    internal/names.h
-    internal/rows_writer.h
-    internal/run.h
+    format/block.h
+    format/delta_writer.h
+    format/merging_iterator.h
+    format/file_names.h
+    format/rows_writer.h
+    format/sorted_run.h
   DEPS base model port codec
   EXTERNAL fmt::fmt lz4::lz4
-  TESTS create_test.cc plan_test.cc
+  TESTS create_test.cc restore_plan_test.cc
   TEST_DEPS sim_ports
   FUZZ files_fuzz.cc
   TEST_DATA testdata)

@@ -1,9 +1,9 @@
 #include "backup/create.h"
 
-#include "backup/folder.h"
-#include "backup/internal/kind_writer.h"
-#include "backup/internal/names.h"
-#include "codec/gathered.h"
+#include "backup/directory.h"
+#include "backup/format/delta_writer.h"
+#include "backup/format/file_names.h"
+#include "codec/leaderless/backup_rows.h"
 
 #include <fmt/format.h>
 

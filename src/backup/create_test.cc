@@ -1,11 +1,11 @@
 // Points are made of a cluster that is a few maps, on a simulated disk, and read back.
 #include "backup/create.h"
 
-#include "backup/folder.h"
+#include "backup/directory.h"
 #include "backup/part_engine.h"
 #include "base/prng.h"
-#include "codec/gathered.h"
-#include "codec/result_value.h"
+#include "codec/leaderless/backup_rows.h"
+#include "codec/command/result_value.h"
 #include "sim_ports/sim_disk.h"
 
 #include <fmt/format.h>

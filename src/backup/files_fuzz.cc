@@ -1,11 +1,11 @@
 // Arbitrary bytes as a manifest, as a block, as its rows and as gathered ones. Checksums are made
 // right first, or nothing behind them would be reached.
-#include "backup/internal/block.h"
+#include "backup/format/block.h"
 #include "backup/manifest.h"
-#include "backup/plan.h"
+#include "backup/restore_plan.h"
 #include "base/assert.h"
 #include "base/hash.h"
-#include "codec/gathered.h"
+#include "codec/leaderless/backup_rows.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "backup/manifest.h"
 
 #include "base/hash.h"
-#include "codec/directory.h"
+#include "codec/cluster/directory.h"
 #include "codec/time_text.h"
 
 #include <fmt/format.h>

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/past.h"
+#include "codec/txn/mvcc.h"
 #include "model/directory.h"
 
 #include <array>

@@ -1,6 +1,6 @@
 #include "backup/part_engine.h"
 
-#include "backup/internal/merged_rows.h"
+#include "backup/format/merging_iterator.h"
 #include "base/assert.h"
 
 #include <string>

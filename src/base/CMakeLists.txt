@@ -12,8 +12,8 @@ ostraka_module(
     prng.cc
     replica_choice.cc
     result.cc
-    sha1.cc
-    sha256.cc
+    digest/sha1.cc
+    digest/sha256.cc
     text_encoding.cc
   HEADERS
     assert.h
@@ -25,30 +25,30 @@ ostraka_module(
     histogram.h
     metrics_text.h
     plant_bug.h
-    pace.h
+    rate_limit.h
     planted_bug.h
     prng.h
     recycled_vector.h
     replica_choice.h
     result.h
-    sha1.h
-    sha256.h
+    digest/sha1.h
+    digest/sha256.h
     strong_id.h
     text_encoding.h
     time.h
   EXTERNAL xxhash::xxhash
   TESTS
-    allocation_count_test.h
+    testing/allocation_count_test.h
     base_test.cc
     budget_test.cc
-    chunking_test.h
-    inverse_test.h
-    one_of_test.h
+    testing/chunking_test.h
+    testing/round_trip_test.h
+    testing/one_of_test.h
     glob_test.cc
     histogram_test.cc
     metrics_text_test.cc
     replica_choice_test.cc
-    seeds_test.h
-    sha1_test.cc
-    sha256_test.cc
+    testing/seeds_test.h
+    digest/sha1_test.cc
+    digest/sha256_test.cc
     text_encoding_test.cc)

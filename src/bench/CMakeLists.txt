@@ -2,33 +2,33 @@ ostraka_module(
   NAME bench
   LAYER 5b
   SOURCES
-    internal/balance.cc
-    internal/codec_etcd.cc
-    internal/codec_redis.cc
-    internal/codec_zookeeper.cc
-    internal/command_pattern.cc
-    internal/connection.cc
-    internal/key_chooser.cc
-    internal/pacer.cc
-    internal/read_ages.cc
-    internal/timeline.cc
+    workload/load_balancer.cc
+    wire/codec_etcd.cc
+    wire/codec_redis.cc
+    wire/codec_zookeeper.cc
+    workload/command_pattern.cc
+    wire/connection.cc
+    workload/key_chooser.cc
+    workload/pacer.cc
+    stats/read_staleness.cc
+    stats/timeline.cc
     load.cc
   HEADERS
     load.h
   INTERNAL_HEADERS
-    internal/balance.h
-    internal/codec.h
-    internal/command_pattern.h
-    internal/connection.h
-    internal/key_chooser.h
-    internal/pacer.h
-    internal/read_ages.h
-    internal/timeline.h
+    workload/load_balancer.h
+    wire/codec.h
+    workload/command_pattern.h
+    wire/connection.h
+    workload/key_chooser.h
+    workload/pacer.h
+    stats/read_staleness.h
+    stats/timeline.h
   DEPS base port tls
   TESTS
     bench_test.cc
     load_test.cc
-    read_ages_test.cc
+    stats/read_staleness_test.cc
   FUZZ answers_fuzz.cc)
 
 # What bench/compare says about the machine, makes of its figures, and draws.

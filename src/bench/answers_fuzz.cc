@@ -1,8 +1,8 @@
 // What servers answer to the load generator, on arbitrary bytes: the same answers for every way of
 // cutting, at most one for each request.
 #include "base/assert.h"
-#include "base/chunking_test.h"
-#include "bench/internal/codec.h"
+#include "base/testing/chunking_test.h"
+#include "bench/wire/codec.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,10 +1,10 @@
 #include "base/prng.h"
-#include "bench/internal/balance.h"
-#include "bench/internal/codec.h"
-#include "bench/internal/command_pattern.h"
-#include "bench/internal/key_chooser.h"
-#include "bench/internal/pacer.h"
-#include "bench/internal/timeline.h"
+#include "bench/workload/load_balancer.h"
+#include "bench/wire/codec.h"
+#include "bench/workload/command_pattern.h"
+#include "bench/workload/key_chooser.h"
+#include "bench/workload/pacer.h"
+#include "bench/stats/timeline.h"
 #include "bench/load.h"
 
 #include <gtest/gtest.h>

@@ -1,13 +1,13 @@
 #include "bench/load.h"
 
-#include "bench/internal/balance.h"
-#include "bench/internal/codec.h"
-#include "bench/internal/command_pattern.h"
-#include "bench/internal/connection.h"
-#include "bench/internal/key_chooser.h"
-#include "bench/internal/pacer.h"
-#include "bench/internal/read_ages.h"
-#include "bench/internal/timeline.h"
+#include "bench/workload/load_balancer.h"
+#include "bench/wire/codec.h"
+#include "bench/workload/command_pattern.h"
+#include "bench/wire/connection.h"
+#include "bench/workload/key_chooser.h"
+#include "bench/workload/pacer.h"
+#include "bench/stats/read_staleness.h"
+#include "bench/stats/timeline.h"
 
 #include <sys/resource.h>
 

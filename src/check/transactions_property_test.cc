@@ -1,6 +1,6 @@
 // The checker against a database that is simple enough to be right, and against trying every order.
 #include "base/prng.h"
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "check/transactions.h"
 
 #include <gtest/gtest.h>

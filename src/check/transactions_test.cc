@@ -1,6 +1,6 @@
 #include "check/transactions.h"
 
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 
 #include <gtest/gtest.h>
 

@@ -2,77 +2,77 @@ ostraka_module(
   NAME cli
   LAYER 5c
   SOURCES
-    backup_command.cc
-    bench_command.cc
-    cluster_commands.cc
+    backup/backup_command.cc
+    data/bench_command.cc
+    admin/cluster_commands.cc
     commands.cc
-    completion_command.cc
-    data_commands.cc
-    demo_command.cc
-    export_command.cc
-    import_command.cc
-    internal/admin_client.cc
-    internal/backup_client.cc
-    internal/backup_report.cc
-    internal/database_move.cc
-    internal/demo_cluster.cc
-    internal/demo_data.cc
-    internal/demo_load.cc
-    internal/demo_shards.cc
-    internal/keyspace_changes.cc
-    internal/keyspace_history.cc
-    internal/password_flags.cc
-    internal/placement_summary.cc
-    internal/redis_flags.cc
-    internal/replication_flags.cc
-    internal/restore.cc
-    internal/restore_keyspaces.cc
-    internal/shard_moves.cc
-    internal/shard_recover.cc
-    internal/shard_verify.cc
-    internal/tls_flags.cc
-    keyspace_commands.cc
+    help/completion_command.cc
+    data/key_commands.cc
+    demo/demo_command.cc
+    data/export_command.cc
+    data/import_command.cc
+    admin/admin_client.cc
+    backup/backup_client.cc
+    backup/backup_report.cc
+    admin/resharding.cc
+    demo/demo_cluster.cc
+    demo/demo_data.cc
+    demo/demo_load.cc
+    demo/demo_shards.cc
+    admin/keyspace_alter.cc
+    admin/keyspace_retention.cc
+    flags/password_flags.cc
+    admin/placement_summary.cc
+    flags/redis_flags.cc
+    admin/replication_flags.cc
+    backup/restore.cc
+    backup/restore_keyspaces.cc
+    admin/shard_moves.cc
+    admin/shard_recover.cc
+    admin/shard_verify.cc
+    flags/tls_flags.cc
+    admin/keyspace_commands.cc
     laboratory.cc
-    manual_command.cc
-    node_command.cc
-    numbers.cc
+    help/manual_command.cc
+    admin/node_command.cc
+    flags/number_validators.cc
     program.cc
-    recover_command.cc
-    server_command.cc
-    txn_command.cc
-    version_command.cc
+    server/recover_command.cc
+    server/server_command.cc
+    data/txn_command.cc
+    help/version_command.cc
   HEADERS
-    bench_command.h
+    data/bench_command.h
     commands.h
     laboratory.h
-    numbers.h
+    flags/number_validators.h
     program.h
   INTERNAL_HEADERS
-    internal/admin_client.h
-    internal/backup_client.h
-    internal/backup_report.h
-    internal/database_move.h
-    internal/demo_cluster.h
-    internal/demo_data.h
-    internal/demo_load.h
-    internal/demo_shards.h
-    internal/keyspace_changes.h
-    internal/keyspace_history.h
-    internal/password_flags.h
-    internal/placement_summary.h
-    internal/redis_flags.h
-    internal/replication_flags.h
-    internal/restore.h
-    internal/restore_keyspaces.h
-    internal/shard_moves.h
-    internal/shard_recover.h
-    internal/shard_verify.h
-    internal/tls_flags.h
+    admin/admin_client.h
+    backup/backup_client.h
+    backup/backup_report.h
+    admin/resharding.h
+    demo/demo_cluster.h
+    demo/demo_data.h
+    demo/demo_load.h
+    demo/demo_shards.h
+    admin/keyspace_alter.h
+    admin/keyspace_retention.h
+    flags/password_flags.h
+    admin/placement_summary.h
+    flags/redis_flags.h
+    admin/replication_flags.h
+    backup/restore.h
+    backup/restore_keyspaces.h
+    admin/shard_moves.h
+    admin/shard_recover.h
+    admin/shard_verify.h
+    flags/tls_flags.h
   DEPS backup base bench client codec console file gateway/resp kv migrate model port protocol/engines rdb server tls
   TESTS
-    aliases_test.cc
-    bench_command_test.cc
-    placement_summary_test.cc
+    flags/aliases_test.cc
+    data/bench_command_test.cc
+    admin/placement_summary_test.cc
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   PUBLIC_EXTERNAL CLI11::CLI11)
 

@@ -6,10 +6,10 @@
 #include "engine_rocksdb/internal/environment.h"
 #include "engine_rocksdb/internal/info_log.h"
 #include "engine_rocksdb/internal/iterator.h"
-#include "engine_rocksdb/internal/replace.h"
+#include "engine_rocksdb/integrity/replace.h"
 #include "engine_rocksdb/internal/status.h"
 #include "engine_rocksdb/internal/tables.h"
-#include "engine_rocksdb/internal/verify.h"
+#include "engine_rocksdb/integrity/verify.h"
 #include "engine_write/deferred_write.h"
 
 #include <string>

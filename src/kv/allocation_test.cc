@@ -1,6 +1,6 @@
 // The steady state allocates next to nothing: an entry of 64 blind writes in a session, over an
 // engine that only counts.
-#include "base/allocation_count_test.h"
+#include "base/testing/allocation_count_test.h"
 #include "kv/test_world.h"
 
 #include <gtest/gtest.h>

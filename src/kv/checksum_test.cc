@@ -1,7 +1,7 @@
 #include "kv/checksum.h"
 
-#include "codec/collection.h"
-#include "kv/past_world_test.h"
+#include "codec/types/collection.h"
+#include "kv/mvcc/mvcc_world_test.h"
 #include "kv/test_world.h"
 
 #include <gtest/gtest.h>

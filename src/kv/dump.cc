@@ -1,11 +1,11 @@
 #include "kv/dump.h"
 
-#include "kv/internal/cursor.h"
-#include "kv/internal/live_keys.h"
-#include "kv/internal/past_view.h"
-#include "kv/internal/shard_state.h"
-#include "kv/internal/snapshot_engine.h"
-#include "kv/internal/value_dump.h"
+#include "kv/state/cursor.h"
+#include "kv/state/live_keys.h"
+#include "kv/mvcc/mvcc_view.h"
+#include "kv/state/shard_state.h"
+#include "kv/types/dump/snapshot_engine.h"
+#include "kv/types/dump/value_dump.h"
 #include "rdb/value.h"
 
 #include <limits>

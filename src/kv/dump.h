@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/past.h"
+#include "codec/txn/mvcc.h"
 #include "model/ids.h"
 #include "model/shard.h"
 #include "port/engine.h"

@@ -1,6 +1,6 @@
 #include "kv/marks.h"
 
-#include "kv/internal/stored.h"
+#include "kv/state/stored_keys.h"
 
 #include <algorithm>
 #include <string>

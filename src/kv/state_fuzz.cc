@@ -2,8 +2,8 @@
 // engine whose records of the shard are arbitrary. It refuses, or goes on; the same log gives the
 // same state.
 #include "base/assert.h"
-#include "base/one_of_test.h"
-#include "codec/result_value.h"
+#include "base/testing/one_of_test.h"
+#include "codec/command/result_value.h"
 #include "kv/test_world.h"
 #include "kv/unfinished.h"
 

@@ -67,7 +67,7 @@ struct StateMachineOptions {
   std::size_t cache_bytes = std::size_t{320} << 20;
   // What all shards of a node take that from. Null: the shard has it for itself.
   base::Budget* cache_budget = nullptr;
-  // For a log with entries missing (store/salvage.h): a session's commands are executed though
+  // For a log with entries missing (store/recovery/salvage.h): a session's commands are executed though
   // earlier ones, or its registration, never came.
   bool bridges_gaps = false;
   // Told which keys apply has changed; outlives the state machine. Null: nobody.

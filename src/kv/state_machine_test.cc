@@ -1,8 +1,8 @@
 // The machine as a whole: scans, expiry, garbage, shards side by side, snapshots, failures.
 #include "kv/state_machine.h"
 
-#include "codec/configuration.h"
-#include "kv/internal/operations.h"
+#include "codec/log/configuration.h"
+#include "kv/apply/operations.h"
 #include "kv/test_world.h"
 
 #include <gtest/gtest.h>

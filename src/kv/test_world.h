@@ -2,8 +2,8 @@
 // fed with commands, and results as text.
 #pragma once
 
-#include "codec/entry.h"
-#include "codec/operation.h"
+#include "codec/log/entry.h"
+#include "codec/command/operation.h"
 #include "kv/state_machine.h"
 #include "port/executor.h"
 #include "port/file_system.h"

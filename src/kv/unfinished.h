@@ -2,8 +2,8 @@
 // it has to see to them. Values.
 #pragma once
 
-#include "codec/past.h"
-#include "codec/transaction.h"
+#include "codec/txn/mvcc.h"
+#include "codec/txn/transaction.h"
 
 #include <cstdint>
 #include <map>

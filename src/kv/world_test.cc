@@ -1,6 +1,6 @@
 #include "base/assert.h"
-#include "codec/directory.h"
-#include "codec/result_value.h"
+#include "codec/cluster/directory.h"
+#include "codec/command/result_value.h"
 #include "engine_memory/engine_memory.h"
 #include "kv/test_world.h"
 

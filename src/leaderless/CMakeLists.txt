@@ -2,83 +2,83 @@ ostraka_module(
   NAME leaderless
   LAYER 4a
   SOURCES
-    gathered_page.cc
-    internal/anti_entropy.cc
-    internal/client_session.cc
+    backup/merged_page.cc
+    repair/anti_entropy.cc
+    requests/client_session.cc
     internal/context.cc
-    internal/coordinator.cc
-    internal/forwarding.cc
-    internal/gatherer.cc
-    internal/gossip.cc
-    internal/hand_off.cc
-    internal/journal.cc
-    internal/kept_cache.cc
-    internal/key_walk.cc
+    requests/coordinator.cc
+    requests/forwarding.cc
+    backup/backup_scanner.cc
+    membership/gossip.cc
+    repair/hinted_handoff.cc
+    storage/journal.cc
+    storage/record_cache.cc
+    requests/key_scan.cc
     internal/outbox.cc
-    internal/reaper.cc
-    internal/responder.cc
-    internal/rows.cc
-    internal/shelf.cc
-    internal/stored_state.cc
-    key_commands.cc
-    layout.cc
-    member_clocks.cc
-    merkle_tree.cc
+    repair/tombstone_collector.cc
+    requests/responder.cc
+    storage/rows.cc
+    storage/local_store.cc
+    storage/stored_state.cc
+    requests/key_commands.cc
+    membership/layout.cc
+    membership/member_clocks.cc
+    repair/merkle_tree.cc
     messages.cc
-    owners.cc
-    quorum.cc
+    membership/owners.cc
+    requests/quorum.cc
     record.cc
-    report.cc
+    membership/report.cc
     service.cc
-    written_records.cc
+    storage/written_records.cc
   HEADERS
-    calm.h
+    repair/stable_period.h
     environment.h
-    gathered_page.h
-    key_commands.h
-    layout.h
-    liveness.h
-    member_clocks.h
-    merkle_tree.h
+    backup/merged_page.h
+    requests/key_commands.h
+    membership/layout.h
+    membership/liveness.h
+    membership/member_clocks.h
+    repair/merkle_tree.h
     messages.h
-    owners.h
-    quorum.h
+    membership/owners.h
+    requests/quorum.h
     record.h
-    report.h
+    membership/report.h
     service.h
-    written_records.h
+    storage/written_records.h
   INTERNAL_HEADERS
-    internal/anti_entropy.h
-    internal/client_session.h
+    repair/anti_entropy.h
+    requests/client_session.h
     internal/context.h
-    internal/coordinator.h
-    internal/gatherer.h
-    internal/gossip.h
-    internal/hand_off.h
-    internal/journal.h
-    internal/kept_cache.h
-    internal/key_walk.h
+    requests/coordinator.h
+    backup/backup_scanner.h
+    membership/gossip.h
+    repair/hinted_handoff.h
+    storage/journal.h
+    storage/record_cache.h
+    requests/key_scan.h
     internal/outbox.h
-    internal/reaper.h
-    internal/responder.h
-    internal/rows.h
-    internal/shelf.h
-    internal/stored_state.h
-    internal/sync_watch.h
+    repair/tombstone_collector.h
+    requests/responder.h
+    storage/rows.h
+    storage/local_store.h
+    storage/stored_state.h
+    storage/sync_stall_detector.h
   DEPS base model port codec protocol/core protocol/ring protocol/swim peer router
   EXTERNAL fmt::fmt
   TESTS
-    calm_test.cc
-    gathered_page_test.cc
-    kept_cache_test.cc
-    key_commands_test.cc
-    liveness_test.cc
-    member_clocks_test.cc
-    owners_test.cc
-    quorum_test.cc
+    repair/stable_period_test.cc
+    backup/merged_page_test.cc
+    storage/record_cache_test.cc
+    requests/key_commands_test.cc
+    membership/liveness_test.cc
+    membership/member_clocks_test.cc
+    membership/owners_test.cc
+    requests/quorum_test.cc
     record_test.cc
-    stored_state_test.cc
-    sync_watch_test.cc
+    storage/stored_state_test.cc
+    storage/sync_stall_detector_test.cc
   TEST_DEPS engine_memory sim_ports wal
   TEST_EXTERNAL rapidcheck
   FUZZ formats_fuzz.cc)

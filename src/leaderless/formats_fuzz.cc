@@ -1,15 +1,15 @@
 // Everything that is stored or sent, on arbitrary bytes: what is accepted, encoded and decoded
 // again, is the same.
 #include "base/assert.h"
-#include "base/one_of_test.h"
-#include "codec/siblings.h"
-#include "leaderless/internal/journal.h"
-#include "leaderless/key_commands.h"
-#include "leaderless/layout.h"
-#include "leaderless/merkle_tree.h"
+#include "base/testing/one_of_test.h"
+#include "codec/leaderless/siblings.h"
+#include "leaderless/storage/journal.h"
+#include "leaderless/requests/key_commands.h"
+#include "leaderless/membership/layout.h"
+#include "leaderless/repair/merkle_tree.h"
 #include "leaderless/messages.h"
 #include "leaderless/record.h"
-#include "leaderless/report.h"
+#include "leaderless/membership/report.h"
 
 #include <cstddef>
 #include <cstdint>

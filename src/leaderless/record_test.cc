@@ -2,8 +2,8 @@
 #include "leaderless/record.h"
 
 #include "base/prng.h"
-#include "codec/siblings.h"
-#include "leaderless/key_commands.h"
+#include "codec/leaderless/siblings.h"
+#include "leaderless/requests/key_commands.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

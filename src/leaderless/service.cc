@@ -1,16 +1,16 @@
 #include "leaderless/service.h"
 
 #include "base/assert.h"
-#include "leaderless/internal/anti_entropy.h"
-#include "leaderless/internal/client_session.h"
+#include "leaderless/repair/anti_entropy.h"
+#include "leaderless/requests/client_session.h"
 #include "leaderless/internal/context.h"
-#include "leaderless/internal/coordinator.h"
-#include "leaderless/internal/gatherer.h"
-#include "leaderless/internal/gossip.h"
-#include "leaderless/internal/hand_off.h"
-#include "leaderless/internal/reaper.h"
-#include "leaderless/internal/responder.h"
-#include "leaderless/merkle_tree.h"
+#include "leaderless/requests/coordinator.h"
+#include "leaderless/backup/backup_scanner.h"
+#include "leaderless/membership/gossip.h"
+#include "leaderless/repair/hinted_handoff.h"
+#include "leaderless/repair/tombstone_collector.h"
+#include "leaderless/requests/responder.h"
+#include "leaderless/repair/merkle_tree.h"
 
 #include <algorithm>
 #include <array>

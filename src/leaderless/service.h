@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "leaderless/environment.h"
-#include "leaderless/member_clocks.h"
+#include "leaderless/membership/member_clocks.h"
 #include "model/directory.h"
 #include "model/ids.h"
 #include "router/keyspace_server.h"

@@ -7,7 +7,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "model/appointment.h"
+#include "model/primary_config.h"
 #include "model/ids.h"
 #include "model/replication.h"
 #include "model/shard.h"
@@ -74,7 +74,7 @@ struct KeyspaceRecord {
   CutPhase phase = CutPhase::serving;
   std::string progress = {};  // of that phase, as the controller writes it
   Replication replication = {};
-  std::string ring = {};  // of a leaderless one: who has what (leaderless/layout.h)
+  std::string ring = {};  // of a leaderless one: who has what (leaderless/membership/layout.h)
   PipelineOrder pipeline_order = PipelineOrder::implied;
   friend bool operator==(const KeyspaceRecord&, const KeyspaceRecord&) = default;
 };

@@ -2,7 +2,7 @@
 // for a capability instead of comparing kinds, so a new kind starts as one more entry here.
 #pragma once
 
-#include "model/appointment.h"
+#include "model/primary_config.h"
 #include "model/ids.h"
 #include "model/replication.h"
 

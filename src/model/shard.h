@@ -1,7 +1,7 @@
 // How a keyspace is cut into shards. Values only.
 //
 // The *position* of a key orders a keyspace and says which shard has the key: of `slots` the slot
-// (u16, big-endian) and then the key, of `range` the key itself (codec/position.h). A shard holds
+// (u16, big-endian) and then the key, of `range` the key itself (codec/cluster/position.h). A shard holds
 // the positions of [lower, upper).
 #pragma once
 

@@ -1,6 +1,6 @@
 #include "node/node.h"
 
-#include "node/internal/node_impl.h"
+#include "node/lifecycle/node_impl.h"
 
 namespace ostraka::node {
 

@@ -143,7 +143,7 @@ class Node final {
   [[nodiscard]] leaderless::Service* leaderless();
   [[nodiscard]] Addresses addresses() const;
 
-  class Impl;  // node/internal/node_impl.h
+  class Impl;  // node/lifecycle/node_impl.h
 
  private:
   std::unique_ptr<Impl> impl_;

@@ -22,7 +22,7 @@
 #include "node/environment.h"
 #include "port/executor.h"
 #include "port/file_system.h"
-#include "store/salvage.h"
+#include "store/recovery/salvage.h"
 
 #include <cstddef>
 #include <cstdint>

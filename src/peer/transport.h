@@ -2,7 +2,7 @@
 // acknowledgements, requests; bulk: entries, snapshots), batches, reconnection with back-off,
 // bounds in bytes.
 //
-// Threads: one reactor. Frames are codec/peer_frame.h; a payload is attached as Buffers and sent
+// Threads: one reactor. Frames are codec/peer/peer_frame.h; a payload is attached as Buffers and sent
 // without copying. Messages to a peer on one channel arrive in order or not at all (a broken
 // connection loses what was queued and tells on_disconnected).
 #pragma once

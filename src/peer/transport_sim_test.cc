@@ -1,8 +1,8 @@
 // The transport on the simulated network: partitions, half-open connections, crashes, corruption,
 // and peers that do not follow the rules.
 #include "base/prng.h"
-#include "codec/peer_frame.h"
-#include "codec/peer_frame_message.h"
+#include "codec/peer/peer_frame.h"
+#include "codec/peer/peer_frame_message.h"
 #include "peer/internal/handshake.h"
 #include "peer/transport.h"
 #include "sim_ports/sim_executor.h"

@@ -5,7 +5,7 @@
 #include "placement/overview.h"
 #include "placement/picture.h"
 #include "placement/placement.h"
-#include "placement/rehearsal.h"
+#include "placement/plan_simulation.h"
 
 #include <gtest/gtest.h>
 

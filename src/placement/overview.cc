@@ -1,6 +1,6 @@
 #include "placement/overview.h"
 
-#include "placement/internal/cluster.h"
+#include "placement/internal/cluster_model.h"
 
 #include <algorithm>
 #include <cmath>

@@ -1,6 +1,6 @@
 // Founders of new shards.
 #include "base/prng.h"
-#include "placement/internal/cluster.h"
+#include "placement/internal/cluster_model.h"
 #include "placement/placement.h"
 
 #include <algorithm>

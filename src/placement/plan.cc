@@ -1,8 +1,8 @@
 // The planner: one pass over the shards, then copies for those that need them most, then what makes
 // the cluster even.
 #include "placement/internal/balance.h"
-#include "placement/internal/cluster.h"
-#include "placement/internal/judge.h"
+#include "placement/internal/cluster_model.h"
+#include "placement/internal/shard_planner.h"
 #include "placement/internal/merges.h"
 #include "placement/placement.h"
 

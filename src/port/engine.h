@@ -7,7 +7,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "base/pace.h"
+#include "base/rate_limit.h"
 #include "base/result.h"
 
 #include <cstdint>

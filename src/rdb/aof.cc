@@ -1,7 +1,7 @@
 #include "rdb/aof.h"
 
 #include "base/text_encoding.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 
 #include <algorithm>
 #include <ranges>

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/resp_parser.h"
+#include "codec/resp/resp_parser.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "rdb/file.h"
 
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "rdb/encoding.h"
 #include "rdb/value.h"
 

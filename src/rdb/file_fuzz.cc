@@ -1,6 +1,6 @@
 // A file and a value of arbitrary bytes: read to an end or an error, within their bounds.
 #include "base/assert.h"
-#include "codec/field_expiry.h"
+#include "codec/types/field_expiry.h"
 #include "rdb/back_length.h"
 #include "rdb/file.h"
 #include "rdb/timed_hash.h"

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/stream.h"
+#include "codec/types/stream.h"
 
 #include <cstdint>
 #include <span>

@@ -1,8 +1,8 @@
 #include "rdb/value.h"
 
-#include "codec/field_expiry.h"
-#include "codec/resp_number.h"
-#include "codec/score.h"
+#include "codec/types/field_expiry.h"
+#include "codec/resp/resp_number.h"
+#include "codec/types/score.h"
 #include "rdb/encoding.h"
 #include "rdb/internal/packed.h"
 #include "rdb/internal/read_stream.h"

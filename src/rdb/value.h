@@ -7,7 +7,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "rdb/encoding.h"
 #include "rdb/stream.h"
 

@@ -1,7 +1,7 @@
 // Values in each form, old ones too, and what is written here read again.
 #include "rdb/value.h"
 
-#include "codec/score.h"
+#include "codec/types/score.h"
 #include "rdb/encoding.h"
 #include "rdb/file.h"
 #include "rdb/internal/packed.h"

@@ -1,25 +1,25 @@
 ostraka_module(
   NAME replica
   LAYER 3b
-  SOURCES internal/apply_loop.cc internal/clock_watch.cc internal/replica_impl.cc internal/replica_effects.cc
+  SOURCES driver/apply_loop.cc clock/suspend_detector.cc driver/replica_impl.cc driver/replica_effects.cc
           driver/protocol_timers.cc driver/snapshot_installer.cc health/health.cc
           log/log_writer.cc quiescence/quiescence.cc reads/read_dispatcher.cc
-          internal/intake.cc internal/intake_scripts.cc
-          internal/script_round.cc internal/script_view.cc internal/appointed_commands.cc
-          internal/leader_work.cc internal/log_cache.cc internal/log_clock.cc internal/outbox.cc internal/peer_clocks.cc
-          internal/read_index_frame.cc internal/reads.cc internal/stale_reads.cc
-          clock_fence.cc membership_target.cc node_clocks.cc node_leases.cc node_promises.cc replica.cc
-  HEADERS awake_shards.h clock_fence.h founding.h listener.h membership_target.h node_clocks.h node_leases.h node_promises.h options.h replica.h
-  INTERNAL_HEADERS internal/apply_loop.h internal/clock_watch.h internal/common_turn.h internal/replica_impl.h internal/deferred.h internal/driver.h
-                   internal/expected_command.h internal/intake.h internal/leader_work.h internal/log_cache.h
-                   internal/log_clock.h internal/outbox.h internal/peer_clocks.h internal/open_entry.h internal/protocol_clock.h
-                   internal/read_index_frame.h internal/appointed_commands.h
-                   internal/reads.h internal/ring_queue.h internal/script_round.h internal/script_view.h internal/stale_reads.h
+          proposals/proposal_queue.cc proposals/proposal_queue_scripts.cc
+          scripts/script_round.cc scripts/script_view.cc proposals/primary_backup_commands.cc
+          driver/leader_maintenance.cc log/log_cache.cc clock/log_clock.cc driver/outbox.cc clock/peer_clocks.cc
+          reads/read_index_frame.cc reads/reads.cc reads/stale_reads.cc
+          clock/clock_fence.cc membership_target.cc clock/node_clocks.cc quiescence/node_leases.cc quiescence/node_promises.cc replica.cc
+  HEADERS quiescence/active_shards.h clock/clock_fence.h initial_log.h listener.h membership_target.h clock/node_clocks.h quiescence/node_leases.h quiescence/node_promises.h options.h replica.h
+  INTERNAL_HEADERS driver/apply_loop.h clock/suspend_detector.h driver/timer_alignment.h driver/replica_impl.h driver/deferred.h driver/driver.h
+                   proposals/expected_command.h proposals/proposal_queue.h driver/leader_maintenance.h log/log_cache.h
+                   clock/log_clock.h driver/outbox.h clock/peer_clocks.h proposals/open_entry.h clock/protocol_clock.h
+                   reads/read_index_frame.h proposals/primary_backup_commands.h
+                   reads/reads.h driver/ring_queue.h scripts/script_round.h scripts/script_view.h reads/stale_reads.h
                    driver/protocol_timers.h driver/snapshot_installer.h health/health.h
                    log/log_writer.h quiescence/quiescence.h reads/read_dispatcher.h driver/replica_state.h
   DEPS base model port codec protocol/core protocol/clock kv
-  TESTS allocation_test.cc clock_fence_test.cc clock_test.cc driver_reads_test.cc driver_test.cc expected_command_test.cc expiry_test.cc fitness_test.cc kept_flush_test.cc node_clocks_test.cc node_promises_test.cc outbox_test.cc parts_test.cc script_test.cc
-        shared_bounds_test.cc driver_world_test.h memory_log_test.h
-        script_runner_test.h scripted_protocol_test.h
+  TESTS allocation_test.cc clock/clock_fence_test.cc clock/clock_test.cc reads/driver_reads_test.cc driver/driver_test.cc proposals/expected_command_test.cc reads/expiry_test.cc health/health_test.cc health/mvcc_flush_test.cc clock/node_clocks_test.cc quiescence/node_promises_test.cc driver/outbox_test.cc parts_test.cc scripts/script_test.cc
+        shared_bounds_test.cc testing/driver_world_test.h testing/memory_log_test.h
+        scripts/script_runner_test.h testing/scripted_protocol_test.h
   TEST_DEPS engine_memory sim_ports
   FUZZ read_index_frame_fuzz.cc)

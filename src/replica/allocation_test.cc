@@ -1,6 +1,6 @@
 // How many allocations the driver makes per log entry in the steady state.
-#include "base/allocation_count_test.h"
-#include "replica/driver_world_test.h"
+#include "base/testing/allocation_count_test.h"
+#include "replica/testing/driver_world_test.h"
 
 #include <gtest/gtest.h>
 

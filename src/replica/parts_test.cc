@@ -1,10 +1,10 @@
 // The pure parts: log time, membership targets, frames, the ring.
 #include "base/prng.h"
-#include "replica/internal/clock_watch.h"
-#include "replica/internal/log_clock.h"
-#include "replica/internal/protocol_clock.h"
-#include "replica/internal/read_index_frame.h"
-#include "replica/internal/ring_queue.h"
+#include "replica/clock/suspend_detector.h"
+#include "replica/clock/log_clock.h"
+#include "replica/clock/protocol_clock.h"
+#include "replica/reads/read_index_frame.h"
+#include "replica/driver/ring_queue.h"
 #include "replica/membership_target.h"
 
 #include <gtest/gtest.h>

@@ -1,8 +1,8 @@
 // Questions for a commit index or a clock, and their answers, on arbitrary bytes.
 #include "base/assert.h"
-#include "base/inverse_test.h"
-#include "base/one_of_test.h"
-#include "replica/internal/read_index_frame.h"
+#include "base/testing/round_trip_test.h"
+#include "base/testing/one_of_test.h"
+#include "replica/reads/read_index_frame.h"
 
 #include <cstddef>
 #include <cstdint>

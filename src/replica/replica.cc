@@ -1,6 +1,6 @@
 #include "replica/replica.h"
 
-#include "replica/internal/replica_impl.h"
+#include "replica/driver/replica_impl.h"
 
 #include <string>
 #include <utility>

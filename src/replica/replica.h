@@ -15,7 +15,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/entry.h"
+#include "codec/log/entry.h"
 #include "kv/state_machine.h"
 #include "model/cluster_version.h"
 #include "model/ids.h"
@@ -24,9 +24,9 @@
 #include "port/log_store.h"
 #include "port/script.h"
 #include "protocol/core/protocol.h"
-#include "replica/awake_shards.h"
+#include "replica/quiescence/active_shards.h"
 #include "replica/listener.h"
-#include "replica/node_clocks.h"
+#include "replica/clock/node_clocks.h"
 #include "replica/options.h"
 
 #include <cstdint>

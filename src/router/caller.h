@@ -6,7 +6,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "port/executor.h"
 #include "router/router.h"
 

@@ -1,7 +1,7 @@
 // Which shard gets a command, and what happens when the map was wrong.
 #include "base/plant_bug.h"
 #include "router/cluster_world_test.h"
-#include "router/internal/frames.h"
+#include "router/forward/frames.h"
 
 #include <gtest/gtest.h>
 

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "base/assert.h"
-#include "codec/directory.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/cluster/directory.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "router/cluster_router.h"
 #include "router/router_world_test.h"
 #include "router/transaction_layer.h"

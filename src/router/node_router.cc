@@ -1,15 +1,15 @@
 #include "router/node_router.h"
 
 #include "base/assert.h"
-#include "codec/transaction.h"
-#include "router/internal/client_session.h"
-#include "router/internal/context.h"
-#include "router/internal/frames.h"
-#include "router/internal/leader_side.h"
-#include "router/internal/read_path.h"
-#include "router/internal/reads_in_log.h"
-#include "router/internal/wait_path.h"
-#include "router/internal/write_path.h"
+#include "codec/txn/transaction.h"
+#include "router/forward/client_session.h"
+#include "router/forward/forward_context.h"
+#include "router/forward/frames.h"
+#include "router/forward/leader_side.h"
+#include "router/forward/read_path.h"
+#include "router/forward/reads_in_log.h"
+#include "router/blocking/wait_path.h"
+#include "router/forward/write_path.h"
 
 #include <algorithm>
 #include <utility>

@@ -15,7 +15,7 @@
 #include "model/ids.h"
 #include "model/shard.h"
 #include "router/session_mark.h"
-#include "router/waiter.h"
+#include "router/blocking/waiter.h"
 
 #include <cstdint>
 #include <functional>

@@ -1,5 +1,5 @@
 // The router against a scripted shard: serials, certainty of errors, bounds, order.
-#include "router/internal/frames.h"
+#include "router/forward/frames.h"
 #include "router/router_world_test.h"
 
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 // stand on.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "router/node_router.h"
 #include "sim_ports/sim_executor.h"
 #include "sim_ports/sim_scheduler.h"

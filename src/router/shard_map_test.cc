@@ -1,6 +1,6 @@
 #include "router/shard_map.h"
 
-#include "codec/directory.h"
+#include "codec/cluster/directory.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // The guards in front of Lua and its libraries refuse or handle input that is out of range.
-#include "base/sha1.h"
+#include "base/digest/sha1.h"
 #include "script/lua_interpreter.h"
 
 #include <gmock/gmock.h>

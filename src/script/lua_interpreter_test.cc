@@ -1,7 +1,7 @@
 // What scripts can do and what they cannot, with a host that echoes.
 #include "script/lua_interpreter.h"
 
-#include "base/sha1.h"
+#include "base/digest/sha1.h"
 
 #include <gtest/gtest.h>
 

@@ -4,14 +4,14 @@ ostraka_module(
   SOURCES
     config_file.cc
     flags.cc
-    internal/encryption.cc
-    internal/exposure.cc
-    internal/linux_process.cc
-    internal/memory_limit.cc
-    internal/service_manager.cc
-    internal/stderr_log.cc
+    security/encryption.cc
+    security/exposure.cc
+    process/linux_process.cc
+    process/memory_limit.cc
+    process/service_manager.cc
+    process/stderr_log.cc
     recover.cc
-    internal/stop_limit.cc
+    process/stop_limit.cc
     run.cc
     secrets.cc
     tls_settings.cc
@@ -21,15 +21,15 @@ ostraka_module(
     run.h
     secrets.h
   INTERNAL_HEADERS
-    internal/encryption.h
-    internal/exposure.h
-    internal/linux_process.h
-    internal/memory_limit.h
-    internal/service_manager.h
-    internal/stderr_log.h
-    internal/stop_limit.h
+    security/encryption.h
+    security/exposure.h
+    process/linux_process.h
+    process/memory_limit.h
+    process/service_manager.h
+    process/stderr_log.h
+    process/stop_limit.h
   DEPS base model port net tls file engine_rocksdb gateway/auth gateway/resp cluster node script
        protocol/engines
   EXTERNAL fmt::fmt spdlog::spdlog tomlplusplus::tomlplusplus
-  TESTS exposure_test.cc flags_test.cc lanes_test.cc memory_limit_test.cc secrets_test.cc
+  TESTS security/exposure_test.cc flags_test.cc lanes_test.cc process/memory_limit_test.cc secrets_test.cc
   FUZZ config_fuzz.cc)

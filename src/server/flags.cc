@@ -1,7 +1,7 @@
 #include "server/flags.h"
 
 #include "protocol/engines/engines.h"
-#include "server/internal/exposure.h"
+#include "server/security/exposure.h"
 
 #include <fmt/format.h>
 

@@ -3,7 +3,7 @@
 #include "engine_rocksdb/engine_rocksdb.h"
 #include "file/posix_file_system.h"
 #include "net/reactor.h"
-#include "server/internal/linux_process.h"
+#include "server/process/linux_process.h"
 
 #include <fmt/format.h>
 #include <sys/stat.h>

@@ -311,7 +311,7 @@ ostraka_module(
     workloads/scan_workload.h
   DEPS base model protocol/core protocol/multi_paxos protocol/raft protocol/zab codec port check
        engine_memory sim_ports script wal peer store replica router node kv gateway/resp lab/core
-       protocol/appointed
+       protocol/primary_backup
        leaderless versioned cluster
   EXTERNAL fmt::fmt nlohmann_json::nlohmann_json
   TESTS

@@ -3,7 +3,7 @@
 // Another engine is a line in engines.cc. Threads: none; constants.
 #pragma once
 
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 
 #include <cstdint>
 #include <span>

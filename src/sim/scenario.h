@@ -41,7 +41,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 #include "sim/schedule/step.h"
 #include "sim/workloads/workload.h"
 #include "sim/world.h"

@@ -1,7 +1,7 @@
 #include "sim/shard_view.h"
 
-#include "codec/position.h"
-#include "codec/transaction.h"
+#include "codec/cluster/position.h"
+#include "codec/txn/transaction.h"
 #include "model/replication_descriptor.h"
 #include "sim/world.h"
 

@@ -2,7 +2,7 @@
 // reordering and crashes: a log that is cut, and slots with gaps, overwrites and a ballot each.
 #include "protocol/engines/engines.h"
 
-#include "store/cluster_world_test.h"
+#include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // What a node with many shards does for all of them: no turn, and no bound, grows with their
 // number.
-#include "store/cluster_world_test.h"
-#include "store/internal/shard_walk.h"
+#include "store/testing/cluster_world_test.h"
+#include "store/internal/shard_scan.h"
 
 #include <gtest/gtest.h>
 

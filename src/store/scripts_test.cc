@@ -1,8 +1,8 @@
 // Scripts that count, under every replication engine, while leaders lose their power: each of them
 // finds what all before it have done, and is done once.
 #include "base/plant_bug.h"
-#include "replica/script_runner_test.h"
-#include "store/cluster_world_test.h"
+#include "replica/scripts/script_runner_test.h"
+#include "store/testing/cluster_world_test.h"
 
 #include <gtest/gtest.h>
 

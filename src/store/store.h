@@ -24,7 +24,7 @@
 #include "port/script.h"
 #include "protocol/core/protocol.h"
 #include "protocol/engines/engines.h"
-#include "replica/clock_fence.h"
+#include "replica/clock/clock_fence.h"
 #include "replica/listener.h"
 #include "replica/options.h"
 #include "replica/replica.h"

@@ -1,7 +1,7 @@
 #include "txn/command_run.h"
 
-#include "codec/collection.h"
-#include "codec/result_value.h"
+#include "codec/types/collection.h"
+#include "codec/command/result_value.h"
 #include "txn/buffer/buffered_command.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/commit/two_phase_commit.h"

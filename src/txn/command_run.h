@@ -7,7 +7,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/transaction.h"
+#include "codec/txn/transaction.h"
 #include "router/sharded/routed_call.h"
 #include "router/transaction_layer.h"
 #include "txn/coordinator.h"

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/time.h"
-#include "codec/past.h"
-#include "codec/transaction.h"
+#include "codec/txn/mvcc.h"
+#include "codec/txn/transaction.h"
 #include "codec/txn/steps.h"
 #include "router/sharded/async_calls.h"
 #include "router/sharded/sharded_context.h"

@@ -29,7 +29,7 @@
 // Design: docs/design/0017-transactions.md. Threads: one reactor.
 #pragma once
 
-#include "codec/transaction.h"
+#include "codec/txn/transaction.h"
 #include "kv/unfinished.h"
 #include "model/ids.h"
 #include "txn/coordinator.h"

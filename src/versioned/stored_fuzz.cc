@@ -1,7 +1,7 @@
 // Stored keys and records: the order of stored keys is that of what they stand
 // for; records are refused or come back.
 #include "base/assert.h"
-#include "base/one_of_test.h"
+#include "base/testing/one_of_test.h"
 #include "versioned/key.h"
 #include "versioned/record.h"
 

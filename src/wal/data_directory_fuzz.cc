@@ -2,7 +2,7 @@
 // to what was written.
 #include "base/assert.h"
 #include "base/hash.h"
-#include "base/one_of_test.h"
+#include "base/testing/one_of_test.h"
 #include "sim_ports/sim_disk.h"
 #include "wal/data_directory.h"
 

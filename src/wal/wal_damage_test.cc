@@ -1,7 +1,7 @@
 // Torn tails are cut, damage in the middle is refused by name.
 #include "base/hash.h"
 #include "base/plant_bug.h"
-#include "codec/log_record.h"
+#include "codec/log/log_record.h"
 #include "wal/wal_world_test.h"
 
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // The power is cut at file events one after the other; after each cut the engine holds exactly the
 // state of some completed flush or ingest, never an earlier one than the last that was reported.
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "engine_rig.h"
 #include "script.h"
 

@@ -1,5 +1,5 @@
 // The checksum of large values: the same by instruction and by RocksDB's table.
-#include "engine_rocksdb/internal/crc32c.h"
+#include "engine_rocksdb/integrity/crc32c.h"
 
 #include <gtest/gtest.h>
 

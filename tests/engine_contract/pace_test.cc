@@ -1,5 +1,5 @@
 // Nobody who asks for leave to write waits for ever, whatever the others ask for.
-#include "engine_rocksdb/internal/pace.h"
+#include "engine_rocksdb/compaction/rate_limit.h"
 
 #include "engine_rocksdb/internal/db_options.h"
 

@@ -1,9 +1,9 @@
 // RocksDB keeps a mark for each removed key until it merges its files. What the engine, and the
 // state machine on it, spend on passing such marks: counted by RocksDB, not timed.
-#include "codec/collection.h"
-#include "codec/entry.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/types/collection.h"
+#include "codec/log/entry.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "engine_rig.h"
 #include "kv/key_count.h"
 #include "kv/state_machine.h"

@@ -4,7 +4,7 @@
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_run.h"
-#include "codec/gate.h"
+#include "codec/cluster/migration_fence.h"
 
 #include <fmt/format.h>
 

@@ -2,8 +2,8 @@
 
 #include "cluster/directory/keyspace_definition.h"
 #include "cluster/json_text.h"
-#include "codec/operation.h"
-#include "codec/past.h"
+#include "codec/command/operation.h"
+#include "codec/txn/mvcc.h"
 
 #include <algorithm>
 #include <utility>

@@ -8,7 +8,7 @@
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/migration/migration_manager.h"
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 #include "model/replication_descriptor.h"
 
 #include <fmt/format.h>

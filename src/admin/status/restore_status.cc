@@ -1,9 +1,9 @@
 #include "admin/status/restore_status.h"
 
 #include "cluster/json_text.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "gateway/resp/restore_note.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "gateway/resp/backup/restore_note.h"
 #include "replica/replica.h"
 
 namespace ostraka::admin {

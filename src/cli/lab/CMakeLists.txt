@@ -7,7 +7,7 @@ ostraka_module(
     check_transactions.cc
     commands.cc
     history_jsonl.cc
-    internal/files.cc
+    output_files.cc
     lab_command.cc
     placement_sim.cc
     sim_command.cc
@@ -15,7 +15,7 @@ ostraka_module(
   HEADERS check_command.h check_sessions.h check_transactions.h commands.h history_jsonl.h
           placement_sim.h
           sim_command.h transactions_jsonl.h
-  INTERNAL_HEADERS internal/files.h
+  INTERNAL_HEADERS output_files.h
   DEPS base check cli gateway/http lab/core lab/protocols lab/web net placement
        protocol/engines sim
   TESTS commands_test.cc history_jsonl_test.cc transactions_jsonl_test.cc

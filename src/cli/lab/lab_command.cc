@@ -1,8 +1,8 @@
 // lab: protocols to play with, on a terminal, into files and in a browser.
 #include "cli/lab/commands.h"
-#include "cli/lab/internal/files.h"
+#include "cli/lab/output_files.h"
 #include "cli/laboratory.h"
-#include "cli/numbers.h"
+#include "cli/flags/number_validators.h"
 #include "gateway/http/server.h"
 #include "lab/core/export.h"
 #include "lab/protocols/all.h"

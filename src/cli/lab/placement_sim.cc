@@ -2,10 +2,10 @@
 
 #include "base/prng.h"
 #include "cli/commands.h"
-#include "cli/numbers.h"
+#include "cli/flags/number_validators.h"
 #include "placement/overview.h"
 #include "placement/placement.h"
-#include "placement/rehearsal.h"
+#include "placement/plan_simulation.h"
 
 #include <CLI/CLI.hpp>
 

@@ -1,10 +1,10 @@
 #include "cli/lab/sim_command.h"
 
 #include "cli/lab/commands.h"
-#include "cli/lab/internal/files.h"
+#include "cli/lab/output_files.h"
 #include "cli/lab/placement_sim.h"
 #include "cli/laboratory.h"
-#include "cli/numbers.h"
+#include "cli/flags/number_validators.h"
 #include "protocol/engines/engines.h"
 #include "sim/engines.h"
 #include "sim/faults/planted_bugs.h"

@@ -1,9 +1,9 @@
 #include "cluster/agent/lost_write_report.h"
 
 #include "cluster/directory/key_text.h"
-#include "codec/entry.h"
-#include "codec/operation.h"
-#include "codec/transaction.h"
+#include "codec/log/entry.h"
+#include "codec/command/operation.h"
+#include "codec/txn/transaction.h"
 
 #include <nlohmann/json.hpp>
 

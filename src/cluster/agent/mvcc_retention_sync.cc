@@ -1,7 +1,7 @@
 #include "cluster/agent/mvcc_retention_sync.h"
 
-#include "codec/operation.h"
-#include "codec/past.h"
+#include "codec/command/operation.h"
+#include "codec/txn/mvcc.h"
 #include "replica/replica.h"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 
 #include "model/cluster_version.h"
 #include "model/replication_descriptor.h"
-#include "store/piece_salvage.h"
+#include "store/recovery/keyspace_shard_salvage.h"
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 #include "base/planted_bug.h"
 #include "cluster/controller/unsafe_recovery.h"
 #include "router/router.h"
-#include "store/piece_salvage.h"
+#include "store/recovery/keyspace_shard_salvage.h"
 
 #include <fmt/format.h>
 

@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/entry.h"
+#include "codec/log/entry.h"
 #include "model/directory.h"
 #include "store/store.h"
 

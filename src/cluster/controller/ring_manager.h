@@ -10,7 +10,7 @@
 #include "cluster/controller/controller.h"
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
-#include "leaderless/layout.h"
+#include "leaderless/membership/layout.h"
 #include "leaderless/service.h"
 #include "model/directory.h"
 #include "port/executor.h"

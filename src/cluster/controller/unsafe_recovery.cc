@@ -4,7 +4,7 @@
 #include "cluster/json_fields.h"
 #include "cluster/json_text.h"
 #include "cluster/rpc/admin_service.h"
-#include "model/appointment.h"
+#include "model/primary_config.h"
 #include "model/cluster_version.h"
 #include "model/replication_descriptor.h"
 

@@ -1,8 +1,8 @@
 #include "cluster/directory/directory_access.h"
 
 #include "base/assert.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 
 #include <algorithm>
 

@@ -9,8 +9,8 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/directory.h"
-#include "codec/directory_changes.h"
+#include "codec/cluster/directory.h"
+#include "codec/cluster/directory_changes.h"
 #include "model/directory.h"
 #include "port/executor.h"
 #include "replica/replica.h"

@@ -1,6 +1,6 @@
 #include "cluster/directory/key_text.h"
 
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 
 #include <fmt/format.h>
 

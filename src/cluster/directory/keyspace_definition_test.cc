@@ -1,6 +1,6 @@
 #include "cluster/directory/keyspace_definition.h"
 
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 
 #include <gtest/gtest.h>
 

@@ -5,7 +5,7 @@
 
 #include "cluster/log.h"
 #include "model/ids.h"
-#include "replica/clock_fence.h"
+#include "replica/clock/clock_fence.h"
 #include "replica/replica.h"
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "codec/configuration.h"
+#include "codec/log/configuration.h"
 
 namespace ostraka::cluster {
 

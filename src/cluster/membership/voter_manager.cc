@@ -2,9 +2,9 @@
 
 #include "cluster/membership/members.h"
 #include "cluster/reports/shard_report.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "leaderless/layout.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "leaderless/membership/layout.h"
 #include "model/cluster_version.h"
 
 #include <fmt/format.h>

@@ -1,8 +1,8 @@
 // What a run of the mover asks of the directory, of gates and of shards with pieces.
 #include "base/assert.h"
 #include "cluster/migration/migration_run.h"
-#include "codec/position.h"
-#include "router/shard_walk.h"
+#include "codec/cluster/position.h"
+#include "router/sharded/shard_scan.h"
 
 #include <fmt/format.h>
 

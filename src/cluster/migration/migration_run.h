@@ -10,7 +10,7 @@
 #include "cluster/directory/directory_access.h"
 #include "cluster/log.h"
 #include "cluster/router_calls.h"
-#include "codec/gate.h"
+#include "codec/cluster/migration_fence.h"
 #include "model/directory.h"
 #include "port/executor.h"
 #include "router/cluster_router.h"

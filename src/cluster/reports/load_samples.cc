@@ -1,8 +1,8 @@
 #include "cluster/reports/load_samples.h"
 
-#include "codec/operation.h"
-#include "codec/position.h"
-#include "codec/transaction.h"
+#include "codec/command/operation.h"
+#include "codec/cluster/position.h"
+#include "codec/txn/transaction.h"
 
 #include <algorithm>
 #include <vector>

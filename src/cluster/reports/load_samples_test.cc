@@ -1,7 +1,7 @@
 #include "cluster/reports/load_samples.h"
 
-#include "codec/operation.h"
-#include "codec/position.h"
+#include "codec/command/operation.h"
+#include "codec/cluster/position.h"
 
 #include <gtest/gtest.h>
 

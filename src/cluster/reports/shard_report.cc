@@ -2,7 +2,7 @@
 
 #include "base/hash.h"
 #include "base/planted_bug.h"
-#include "codec/configuration.h"
+#include "codec/log/configuration.h"
 
 #include <limits>
 #include <utility>

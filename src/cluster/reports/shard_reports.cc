@@ -2,8 +2,8 @@
 
 #include "base/hash.h"
 #include "cluster/membership/members.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 
 #include <algorithm>
 #include <utility>

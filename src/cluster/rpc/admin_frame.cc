@@ -1,7 +1,7 @@
 #include "cluster/rpc/admin_frame.h"
 
-#include "codec/configuration.h"
-#include "codec/peer_frame_greeting.h"
+#include "codec/log/configuration.h"
+#include "codec/peer/peer_frame_greeting.h"
 
 namespace ostraka::cluster {
 

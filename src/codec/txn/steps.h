@@ -9,10 +9,10 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/operation.h"
-#include "codec/past.h"
-#include "codec/result_value.h"
-#include "codec/transaction.h"
+#include "codec/command/operation.h"
+#include "codec/txn/mvcc.h"
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
 #include "model/ids.h"
 
 #include <cstdint>

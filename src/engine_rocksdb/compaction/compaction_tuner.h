@@ -9,7 +9,7 @@
 // Threads: as stated for each method. The caller holds a Database::Use.
 #pragma once
 
-#include "engine_rocksdb/internal/removed_ranges.h"
+#include "engine_rocksdb/compaction/removed_ranges.h"
 #include "port/engine.h"
 
 #include <atomic>

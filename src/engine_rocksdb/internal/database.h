@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "engine_rocksdb/compaction/compaction_tuner.h"
 #include "engine_rocksdb/engine_rocksdb.h"
-#include "engine_rocksdb/internal/damage.h"
-#include "engine_rocksdb/internal/pace.h"
+#include "engine_rocksdb/integrity/damage.h"
+#include "engine_rocksdb/compaction/rate_limit.h"
 #include "engine_rocksdb/internal/table_boundaries.h"
 #include "port/engine.h"
 

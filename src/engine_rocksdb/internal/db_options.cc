@@ -1,6 +1,6 @@
 #include "engine_rocksdb/internal/db_options.h"
 
-#include "engine_rocksdb/internal/run_table.h"
+#include "engine_rocksdb/memtable/run_memtable.h"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/env.h>

@@ -1,6 +1,6 @@
 #include "engine_rocksdb/internal/environment.h"
 
-#include "engine_rocksdb/internal/read_errors.h"
+#include "engine_rocksdb/integrity/read_errors.h"
 
 #include <fcntl.h>
 #include <rocksdb/file_system.h>

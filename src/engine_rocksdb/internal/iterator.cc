@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "engine_rocksdb/internal/batch.h"
-#include "engine_rocksdb/internal/checked_iterator.h"
+#include "engine_rocksdb/integrity/checked_iterator.h"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 // both were seen in tests/engine_contract). A fresh database has no such history, and what was not
 // flushed lies in the replicated log.
 #include "engine_rocksdb/internal/engine.h"
-#include "engine_rocksdb/internal/replace.h"
+#include "engine_rocksdb/integrity/replace.h"
 #include "engine_rocksdb/internal/status.h"
 
 #include <rocksdb/env.h>

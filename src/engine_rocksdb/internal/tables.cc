@@ -1,6 +1,6 @@
 #include "engine_rocksdb/internal/tables.h"
 
-#include "engine_rocksdb/internal/checked_iterator.h"
+#include "engine_rocksdb/integrity/checked_iterator.h"
 #include "engine_rocksdb/internal/iterator.h"
 #include "engine_rocksdb/internal/status.h"
 

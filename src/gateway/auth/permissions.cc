@@ -1,7 +1,7 @@
 #include "gateway/auth/permissions.h"
 
 #include "base/glob.h"
-#include "base/sha256.h"
+#include "base/digest/sha256.h"
 
 #include <algorithm>
 #include <string>

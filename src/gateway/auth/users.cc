@@ -1,6 +1,6 @@
 #include "gateway/auth/users.h"
 
-#include "base/sha256.h"
+#include "base/digest/sha256.h"
 
 #include <fmt/format.h>
 

@@ -12,7 +12,7 @@
 #include "base/metrics_text.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/http.h"
+#include "codec/http/http.h"
 #include "gateway/memory/client_memory.h"
 #include "port/executor.h"
 #include "port/network.h"

@@ -2,8 +2,8 @@
 // the server answers or cuts the connection, others are served on.
 #include "base/assert.h"
 #include "base/glob.h"
-#include "base/one_of_test.h"
-#include "gateway/resp/test_world.h"
+#include "base/testing/one_of_test.h"
+#include "gateway/resp/testing/test_world.h"
 
 #include <cstddef>
 #include <cstdint>

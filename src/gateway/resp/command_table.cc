@@ -1,7 +1,7 @@
 #include "gateway/resp/command_table.h"
 
 #include "base/assert.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "codec/resp_parser.h"
+#include "codec/resp/resp_parser.h"
 #include "gateway/auth/users.h"
 #include "gateway/resp/acl/command_catalog.h"
 #include "port/interpreter.h"

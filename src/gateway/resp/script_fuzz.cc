@@ -2,14 +2,14 @@
 // and files of users, whose rights go with them.
 // What is read can be written again.
 #include "base/assert.h"
-#include "base/one_of_test.h"
+#include "base/testing/one_of_test.h"
 #include "gateway/auth/users.h"
 #include "gateway/resp/acl/command_catalog.h"
-#include "gateway/resp/internal/function_dump.h"
-#include "gateway/resp/internal/function_store.h"
-#include "gateway/resp/internal/script_answer.h"
-#include "gateway/resp/internal/script_header.h"
-#include "gateway/resp/internal/script_request.h"
+#include "gateway/resp/script/function_dump.h"
+#include "gateway/resp/script/function_store.h"
+#include "gateway/resp/script/script_answer.h"
+#include "gateway/resp/script/script_header.h"
+#include "gateway/resp/script/script_request.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "gateway/resp/connection/connection.h"
-#include "gateway/resp/internal/blocked.h"
+#include "gateway/resp/blocking/blocked_command.h"
 
 #include <map>
 #include <utility>

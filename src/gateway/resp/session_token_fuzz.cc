@@ -1,7 +1,7 @@
 // Tokens come from cookies: any text is a token or an error, and any token comes back from its
 // text.
 #include "base/assert.h"
-#include "gateway/resp/session_token.h"
+#include "gateway/resp/consistency/session_token.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Limits on what one operation or one log entry may read and write. Threads: none.
 #pragma once
 
-#include "kv/internal/shard_state.h"
+#include "kv/state/shard_state.h"
 
 #include <cstddef>
 #include <cstdint>

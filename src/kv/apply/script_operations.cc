@@ -1,7 +1,7 @@
 #include "kv/apply/script_operations.h"
 
-#include "codec/collection.h"
-#include "kv/internal/operations.h"
+#include "codec/types/collection.h"
+#include "kv/apply/operations.h"
 
 #include <vector>
 

@@ -5,8 +5,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "model/ids.h"
 
 namespace ostraka::kv {

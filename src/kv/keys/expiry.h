@@ -1,8 +1,8 @@
 // Rules for setting the expiry of a key or a hash field. Threads: the shard's reactor.
 #pragma once
 
-#include "codec/operation.h"
-#include "kv/internal/live_keys.h"
+#include "codec/command/operation.h"
+#include "kv/state/live_keys.h"
 #include "model/ids.h"
 
 #include <cstdint>

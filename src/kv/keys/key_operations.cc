@@ -1,9 +1,9 @@
 #include "kv/keys/key_operations.h"
 
 #include "base/assert.h"
-#include "codec/collection.h"
-#include "kv/internal/collection.h"
-#include "kv/internal/lifetime.h"
+#include "codec/types/collection.h"
+#include "kv/types/collection/collection.h"
+#include "kv/state/lifetime.h"
 #include "kv/keys/expiry.h"
 
 #include <algorithm>

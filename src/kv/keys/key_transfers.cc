@@ -1,8 +1,8 @@
 #include "kv/keys/key_transfers.h"
 
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 #include "kv/apply/limits.h"
-#include "kv/internal/collection.h"
+#include "kv/types/collection/collection.h"
 #include "versioned/key.h"
 
 #include <utility>

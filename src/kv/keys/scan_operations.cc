@@ -2,8 +2,8 @@
 
 #include "base/glob.h"
 #include "base/prng.h"
-#include "codec/gate.h"
-#include "codec/transaction.h"
+#include "codec/cluster/migration_fence.h"
+#include "codec/txn/transaction.h"
 
 #include <algorithm>
 #include <cstdint>

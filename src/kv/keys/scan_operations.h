@@ -4,10 +4,10 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "kv/apply/limits.h"
-#include "kv/internal/cursor.h"
+#include "kv/state/cursor.h"
 #include "kv/key_count.h"
 #include "model/ids.h"
 

@@ -1,7 +1,7 @@
 #include "kv/reshard/fence_operations.h"
 
-#include "codec/gate.h"
-#include "codec/transaction.h"
+#include "codec/cluster/migration_fence.h"
+#include "codec/txn/transaction.h"
 
 #include <algorithm>
 #include <limits>

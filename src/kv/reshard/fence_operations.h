@@ -5,9 +5,9 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "kv/internal/shard_state.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/state/shard_state.h"
 #include "kv/keys/key_operations.h"
 
 namespace ostraka::kv {

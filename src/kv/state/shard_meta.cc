@@ -1,9 +1,9 @@
 #include "kv/state/shard_meta.h"
 
 #include "base/assert.h"
-#include "codec/configuration.h"
-#include "codec/directory.h"
-#include "kv/internal/stored.h"
+#include "codec/log/configuration.h"
+#include "codec/cluster/directory.h"
+#include "kv/state/stored_keys.h"
 
 #include <utility>
 

@@ -7,8 +7,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "kv/internal/extent.h"
-#include "kv/internal/meta_record.h"
+#include "kv/state/extent.h"
+#include "kv/state/meta_record.h"
 #include "kv/state_machine.h"
 #include "model/ids.h"
 #include "model/shard.h"

@@ -2,15 +2,15 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/configuration.h"
-#include "codec/directory.h"
-#include "kv/internal/former_key.h"
-#include "kv/internal/merge.h"
-#include "kv/internal/meta_record.h"
-#include "kv/internal/sessions.h"
-#include "kv/internal/shard_state.h"
-#include "kv/internal/state_hash.h"
-#include "kv/internal/stored.h"
+#include "codec/log/configuration.h"
+#include "codec/cluster/directory.h"
+#include "kv/mvcc/old_version_key.h"
+#include "kv/reshard/merge.h"
+#include "kv/state/meta_record.h"
+#include "kv/apply/sessions.h"
+#include "kv/state/shard_state.h"
+#include "kv/state/state_hash.h"
+#include "kv/state/stored_keys.h"
 
 #include <algorithm>
 #include <array>

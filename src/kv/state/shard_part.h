@@ -10,7 +10,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/entry.h"
+#include "codec/log/entry.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "model/shard.h"

@@ -2,7 +2,7 @@
 // stable.
 #include "kv/state/shard_part.h"
 
-#include "kv/internal/stored.h"
+#include "kv/state/stored_keys.h"
 
 #include <gtest/gtest.h>
 

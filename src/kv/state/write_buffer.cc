@@ -2,8 +2,8 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "kv/internal/lifetime.h"
-#include "kv/internal/stored.h"
+#include "kv/state/lifetime.h"
+#include "kv/state/stored_keys.h"
 #include "versioned/record.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "kv/txn/find_unfinished.h"
 
-#include "codec/transaction.h"
+#include "codec/txn/transaction.h"
 
 #include <string>
 #include <vector>

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "kv/internal/shard_state.h"
+#include "kv/state/shard_state.h"
 #include "kv/unfinished.h"
 
 #include <cstddef>

@@ -1,9 +1,9 @@
 #include "kv/txn/plain_commands.h"
 
 #include "base/planted_bug.h"
-#include "codec/collection.h"
-#include "kv/internal/overlay.h"
-#include "kv/internal/past_operations.h"
+#include "codec/types/collection.h"
+#include "kv/apply/overlay.h"
+#include "kv/mvcc/mvcc_operations.h"
 
 #include <algorithm>
 #include <iterator>

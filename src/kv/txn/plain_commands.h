@@ -6,11 +6,11 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "codec/transaction.h"
-#include "kv/internal/operations.h"
-#include "kv/internal/shard_state.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
+#include "kv/apply/operations.h"
+#include "kv/state/shard_state.h"
 
 #include <cstdint>
 #include <limits>

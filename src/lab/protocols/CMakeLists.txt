@@ -58,10 +58,10 @@ ostraka_module(
   NAME lab/protocols
   LAYER 5b
   SOURCES
-    appointed/copy_process.cc
-    appointed/directory_process.cc
-    appointed/shard.cc
-    atomic_commit/cast.cc
+    primary_backup_common/replica_process.cc
+    primary_backup_common/directory_process.cc
+    primary_backup_common/shard.cc
+    atomic_commit/setup.cc
     atomic_commit/participant.cc
     atomic_commit/properties.cc
     basic_paxos/basic_paxos.cc
@@ -70,7 +70,7 @@ ostraka_module(
     broadcast/member.cc
     byzantine_generals/byzantine_generals.cc
     chain/chain.cc
-    engine/appointment_wire.cc
+    engine/primary_config_wire.cc
     engine/client_process.cc
     engine/cluster.cc
     engine/node_process.cc
@@ -131,10 +131,10 @@ ostraka_module(
     zab/zab.cc
   HEADERS
     all.h
-    appointed/copy_process.h
-    appointed/directory_process.h
-    appointed/shard.h
-    atomic_commit/cast.h
+    primary_backup_common/replica_process.h
+    primary_backup_common/directory_process.h
+    primary_backup_common/shard.h
+    atomic_commit/setup.h
     atomic_commit/participant.h
     atomic_commit/properties.h
     basic_paxos/basic_paxos.h
@@ -143,7 +143,7 @@ ostraka_module(
     broadcast/member.h
     byzantine_generals/byzantine_generals.h
     chain/chain.h
-    engine/appointment_wire.h
+    engine/primary_config_wire.h
     engine/client_process.h
     engine/cluster.h
     engine/node_process.h
@@ -198,11 +198,11 @@ ostraka_module(
     version_vectors/version_vectors.h
     zab/zab.h
   DEPS base model protocol/core protocol/clock protocol/multi_paxos protocol/raft protocol/ring
-       protocol/zab protocol/appointed port codec engine_memory sim_ports peer router leaderless
+       protocol/zab protocol/primary_backup port codec engine_memory sim_ports peer router leaderless
        protocol/swim lab/core
   EXTERNAL fmt::fmt
   TESTS
-    appointed_test.cc
+    primary_backup_test.cc
     atomic_commit_test.cc
     basic_paxos_test.cc
     byzantine_generals_test.cc

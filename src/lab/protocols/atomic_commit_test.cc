@@ -1,7 +1,7 @@
 // The checker of atomic commitment against records in which each safety property is broken: the
 // protocols themselves never break all of them.
 #include "base/prng.h"
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "lab/core/catalogue.h"
 #include "lab/protocols/atomic_commit/properties.h"
 #include "lab/protocols/paxos_commit/paxos_commit.h"

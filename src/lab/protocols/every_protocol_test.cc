@@ -1,6 +1,6 @@
 // What every protocol of the laboratory owes: each scenario gives the verdicts that it declares
 // with every seed, a run is fixed by its request, and its texts are complete.
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "lab/core/export.h"
 #include "lab/core/intervention.h"
 #include "lab/protocols/all.h"

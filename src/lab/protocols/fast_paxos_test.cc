@@ -3,7 +3,7 @@
 #include "lab/protocols/fast_paxos/fast_paxos.h"
 
 #include "base/prng.h"
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "lab/core/catalogue.h"
 #include "lab/protocols/fast_paxos/rounds.h"
 

@@ -1,7 +1,7 @@
 // Safety that does not rest on a kind network or on processes that stay up: the default scenarios
 // of such protocols under loss, copies and crashes. Liveness may go; nothing may go wrong.
 #include "base/prng.h"
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "lab/protocols/all.h"
 
 #include <fmt/format.h>

@@ -5,17 +5,17 @@
 
 #include "base/prng.h"
 #include "base/time.h"
-#include "leaderless/calm.h"
+#include "leaderless/repair/stable_period.h"
 #include "leaderless/environment.h"
 #include "leaderless/internal/outbox.h"
-#include "leaderless/internal/shelf.h"
-#include "leaderless/layout.h"
-#include "leaderless/liveness.h"
-#include "leaderless/member_clocks.h"
+#include "leaderless/storage/local_store.h"
+#include "leaderless/membership/layout.h"
+#include "leaderless/membership/liveness.h"
+#include "leaderless/membership/member_clocks.h"
 #include "leaderless/messages.h"
-#include "leaderless/owners.h"
+#include "leaderless/membership/owners.h"
 #include "leaderless/record.h"
-#include "leaderless/report.h"
+#include "leaderless/membership/report.h"
 
 #include <cstdint>
 #include <map>

@@ -4,7 +4,7 @@
 // What finds no room or no connection is lost; whoever asked asks again. Threads: one reactor.
 #pragma once
 
-#include "leaderless/internal/journal.h"
+#include "leaderless/storage/journal.h"
 #include "leaderless/messages.h"
 #include "model/ids.h"
 #include "peer/transport.h"

@@ -1,7 +1,7 @@
 #include "migrate/dump/dump_keys.h"
 
 #include "client/redis_server.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "console/printable.h"
 #include "migrate/dump/large_value.h"
 #include "rdb/encoding.h"

@@ -1,7 +1,7 @@
 #include "migrate/dump/large_stream.h"
 
 #include "client/redis_server.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "rdb/stream.h"
 
 #include <algorithm>

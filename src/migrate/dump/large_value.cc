@@ -1,8 +1,8 @@
 #include "migrate/dump/large_value.h"
 
 #include "client/redis_server.h"
-#include "codec/field_expiry.h"
-#include "codec/score.h"
+#include "codec/types/field_expiry.h"
+#include "codec/types/score.h"
 #include "migrate/dump/large_stream.h"
 #include "rdb/value.h"
 

@@ -1,7 +1,7 @@
 #include "migrate/follow/command_translation.h"
 
 #include "client/redis_server.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "rdb/encoding.h"
 #include "rdb/timed_hash.h"
 

@@ -1,7 +1,7 @@
 #include "migrate/follow/final_offset.h"
 
 #include "client/endpoint_errors.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 
 #include <fmt/format.h>
 

@@ -1,6 +1,6 @@
 #include "migrate/follow/replication_source.h"
 
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 
 #include <algorithm>
 #include <array>

@@ -1,6 +1,6 @@
 #include "migrate/follow/stream_follower.h"
 
-#include "codec/resp_parser.h"
+#include "codec/resp/resp_parser.h"
 #include "migrate/expiry/expiry_release.h"
 #include "rdb/aof.h"
 

@@ -1,6 +1,6 @@
 #include "migrate/load/key_loader.h"
 
-#include "codec/score.h"
+#include "codec/types/score.h"
 #include "rdb/encoding.h"
 #include "rdb/timed_hash.h"
 #include "rdb/value.h"

@@ -9,7 +9,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "client/redis_server.h"
-#include "codec/gathered.h"
+#include "codec/leaderless/backup_rows.h"
 #include "migrate/expiry/deferred_expiry.h"
 #include "rdb/file.h"
 

@@ -1,6 +1,6 @@
 #include "migrate/source/file_source.h"
 
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "console/report.h"
 #include "rdb/aof.h"
 

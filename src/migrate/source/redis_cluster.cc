@@ -1,6 +1,6 @@
 #include "migrate/source/redis_cluster.h"
 
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #include "migrate/source/survey.h"
 
 #include "client/redis_server.h"
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "console/printable.h"
 #include "console/progress.h"
 #include "migrate/follow/command_translation.h"

@@ -1,6 +1,6 @@
 #include "node/redis/log_progress_queries.h"
 
-#include "node/internal/node_context.h"
+#include "node/lifecycle/node_context.h"
 
 #include <utility>
 

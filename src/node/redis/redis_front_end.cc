@@ -1,7 +1,7 @@
 #include "node/redis/redis_front_end.h"
 
 #include "cluster/membership/wildcard_address.h"
-#include "gateway/resp/script_runner.h"
+#include "gateway/resp/script/script_runner.h"
 #include "node/client_listeners.h"
 
 #include <fmt/format.h>

@@ -4,14 +4,14 @@
 // Threads: one reactor.
 #pragma once
 
-#include "gateway/resp/key_news.h"
+#include "gateway/resp/pubsub/key_change_feed.h"
 #include "gateway/resp/server.h"
 #include "node/front_end.h"
-#include "node/internal/channel_frames.h"
-#include "node/internal/copy_frames.h"
-#include "node/internal/copy_watch.h"
-#include "node/internal/node_context.h"
-#include "node/internal/slot_view.h"
+#include "node/redis/pubsub_frames.h"
+#include "node/redis/invalidation_frames.h"
+#include "node/redis/tracking_watchdog.h"
+#include "node/lifecycle/node_context.h"
+#include "node/redis/slot_view.h"
 #include "node/redis/redis_server_info.h"
 
 #include <functional>

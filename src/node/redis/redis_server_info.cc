@@ -3,7 +3,7 @@
 #include "admin/status/node_status.h"
 #include "base/hash.h"
 #include "cluster/membership/members.h"
-#include "node/internal/home_dump.h"
+#include "node/redis/meta_shard_dump.h"
 
 #include <fmt/format.h>
 

@@ -6,9 +6,9 @@
 
 #include "gateway/resp/server_info.h"
 #include "kv/key_count.h"
-#include "node/internal/cut_counts.h"
-#include "node/internal/node_context.h"
-#include "node/internal/written_shards.h"
+#include "node/redis/sharded_key_counts.h"
+#include "node/lifecycle/node_context.h"
+#include "node/redis/written_shards.h"
 #include "node/redis/log_progress_queries.h"
 
 #include <cstdint>

@@ -6,8 +6,8 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "base/sha256.h"
-#include "codec/peer_frame_greeting.h"
+#include "base/digest/sha256.h"
+#include "codec/peer/peer_frame_greeting.h"
 #include "model/ids.h"
 
 #include <cstdint>

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 #include "base/planted_bug.h"
-#include "codec/peer_frame_message.h"
+#include "codec/peer/peer_frame_message.h"
 #include "peer/internal/certificate.h"
 
 #include <algorithm>

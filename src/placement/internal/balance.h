@@ -4,7 +4,7 @@
 // Threads: none. Ownership: the cluster and the shards outlive it.
 #pragma once
 
-#include "placement/internal/cluster.h"
+#include "placement/internal/cluster_model.h"
 #include "placement/picture.h"
 
 #include <array>

@@ -8,7 +8,7 @@
 // Threads: none.
 #pragma once
 
-#include "placement/internal/cluster.h"
+#include "placement/internal/cluster_model.h"
 #include "placement/picture.h"
 
 #include <cstddef>

@@ -3,54 +3,54 @@ ostraka_module(
   LAYER 1a
   SOURCES admission.cc
           append_tokens.cc
-          common_invariants.cc
+          invariants/common_invariants.cc
           effects.cc
           election.cc
-          engine_probe.cc
-          issued_writes.cc
-          lease.cc
+          invariants/engine_probe.cc
+          invariants/issued_writes.cc
+          reads/lease.cc
           log.cc
           membership.cc
           message.cc
-          read_index.cc
-          reads.cc
-          shadow_log.cc
+          reads/read_index.cc
+          reads/read_queues.cc
+          invariants/shadow_log.cc
           transfer.cc
   HEADERS admission.h
           append_tokens.h
-          cluster_invariants.h
-          common_invariants.h
+          invariants/cluster_invariants.h
+          invariants/common_invariants.h
           effects.h
           election.h
-          engine_probe.h
+          invariants/engine_probe.h
           event.h
-          in_flight.h
-          issued_writes.h
+          flow/in_flight.h
+          invariants/issued_writes.h
           lazy_timer.h
-          lease.h
+          reads/lease.h
           log.h
           membership.h
           message.h
-          progress.h
+          flow/progress.h
           protocol.h
-          read_index.h
-          reads.h
+          reads/read_index.h
+          reads/read_queues.h
           ring.h
-          shadow_log.h
-          told.h
-          trailing.h
+          invariants/shadow_log.h
+          reported_state.h
+          flow/trailing.h
           transfer.h
   DEPS base model
   TESTS append_tokens_test.cc
-        common_invariants_test.cc
+        invariants/common_invariants_test.cc
         election_test.cc
-        in_flight_test.cc
-        issued_writes_test.cc
-        lease_test.cc
+        flow/in_flight_test.cc
+        invariants/issued_writes_test.cc
+        reads/lease_test.cc
         log_test.cc
         membership_test.cc
-        progress_test.cc
-        read_index_test.cc
-        reads_test.cc
-        trailing_test.cc
+        flow/progress_test.cc
+        reads/read_index_test.cc
+        reads/read_queues_test.cc
+        flow/trailing_test.cc
         transfer_test.cc)

@@ -14,7 +14,7 @@
 
 namespace ostraka::protocol {
 
-// No help for any other candidate before `until` on this voter's own clock (protocol/core/lease.h).
+// No help for any other candidate before `until` on this voter's own clock (protocol/core/reads/lease.h).
 // Only ever extended, or replaced by a later leader's; a lost connection does not touch it.
 struct LeasePromise {
   base::Instant until;

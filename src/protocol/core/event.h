@@ -3,7 +3,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "model/appointment.h"
+#include "model/primary_config.h"
 #include "model/ids.h"
 #include "model/membership.h"
 #include "protocol/core/message.h"

@@ -3,5 +3,5 @@ ostraka_module(
   LAYER 1b
   SOURCES engines.cc
   HEADERS engines.h
-  DEPS protocol/appointed protocol/core protocol/multi_paxos protocol/raft protocol/zab
+  DEPS protocol/primary_backup protocol/core protocol/multi_paxos protocol/raft protocol/zab
   TESTS engines_test.cc)

@@ -1,6 +1,6 @@
 #include "protocol/engines/engines.h"
 
-#include "protocol/appointed/appointed.h"
+#include "protocol/primary_backup/primary_backup.h"
 #include "protocol/multi_paxos/multi_paxos.h"
 #include "protocol/raft/raft.h"
 #include "protocol/zab/zab.h"

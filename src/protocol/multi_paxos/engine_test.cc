@@ -1,7 +1,7 @@
 // Single rules.
 #include "base/prng.h"
 #include "protocol/multi_paxos/probe.h"
-#include "protocol/multi_paxos/testing/lone.h"
+#include "protocol/multi_paxos/testing/single_node_harness.h"
 #include "protocol/testing/random_run.h"
 
 #include <gtest/gtest.h>

@@ -2,7 +2,7 @@
 // may well bring a cluster to disagree).
 #include "protocol/multi_paxos/testing/hostile.h"
 
-#include "protocol/multi_paxos/testing/lone.h"
+#include "protocol/multi_paxos/testing/single_node_harness.h"
 #include "protocol/testing/engine_checks.h"
 
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 //
 // It is told what happens and keeps shadow state of its own, so that it does not believe the
 // product: "chosen" here means that a quorum of the voters that decide about a slot wrote one value
-// at one ballot. One instance per group. How to use it: protocol/core/cluster_invariants.h.
+// at one ballot. One instance per group. How to use it: protocol/core/invariants/cluster_invariants.h.
 //
 // Invariants, by the names that violations have: P1 promises, ballots, P2 one value is chosen
 // per slot, P3 a proposal carries the value of the highest ballot reported for its slot, P4 slots
@@ -17,8 +17,8 @@
 
 #include "model/ids.h"
 #include "model/membership.h"
-#include "protocol/core/common_invariants.h"
-#include "protocol/core/issued_writes.h"
+#include "protocol/core/invariants/common_invariants.h"
+#include "protocol/core/invariants/issued_writes.h"
 #include "protocol/multi_paxos/internal/shadow_slots.h"
 #include "protocol/multi_paxos/types.h"
 

@@ -1,8 +1,8 @@
-// Multi-Paxos as the simulator and the tests see it (protocol/core/engine_probe.h). Not part of a
+// Multi-Paxos as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not part of a
 // server.
 #pragma once
 
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 #include "protocol/multi_paxos/types.h"
 
 namespace ostraka::protocol::multi_paxos {

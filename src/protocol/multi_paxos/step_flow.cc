@@ -1,6 +1,6 @@
 // One peer's slots as the leader sees them: what is sent ahead, what is asked about, what is sent
 // again. The reasons are those of protocol/raft/README.md, "Slow is not lost".
-#include "protocol/core/trailing.h"
+#include "protocol/core/flow/trailing.h"
 #include "protocol/multi_paxos/multi_paxos.h"
 
 #include <algorithm>

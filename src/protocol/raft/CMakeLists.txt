@@ -27,7 +27,7 @@ ostraka_module(
         slow_link_test.cc
         thesis_test.cc
         testing/hostile.h
-        testing/lone.h
+        testing/single_node_harness.h
   FUZZ hostile_peer_fuzz.cc schedule_fuzz.cc
   TEST_DEPS protocol/testing
   TEST_DATA testdata)

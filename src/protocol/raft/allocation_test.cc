@@ -1,6 +1,6 @@
 // The steady state allocates nothing.
-#include "base/allocation_count_test.h"
-#include "protocol/raft/testing/lone.h"
+#include "base/testing/allocation_count_test.h"
+#include "protocol/raft/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
 

@@ -2,7 +2,7 @@
 // well bring a cluster to disagree).
 #include "protocol/raft/testing/hostile.h"
 
-#include "protocol/raft/testing/lone.h"
+#include "protocol/raft/testing/single_node_harness.h"
 #include "protocol/testing/engine_checks.h"
 
 #include <gtest/gtest.h>

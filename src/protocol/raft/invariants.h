@@ -5,7 +5,7 @@
 // product: in particular "committed" here means that a quorum wrote an entry of term t under term
 // t, in the configuration that t's leader had then (Raft paper 5.4.2). One instance per group.
 //
-// How to use it: protocol/core/cluster_invariants.h.
+// How to use it: protocol/core/invariants/cluster_invariants.h.
 //
 // Invariants, by the names that violations have: R1 election safety, R2 leader append-only, R3
 // log matching, R4 leader completeness, R5 state-machine safety, R6 monotone and applied <= commit
@@ -17,13 +17,13 @@
 
 #include "model/ids.h"
 #include "model/membership.h"
-#include "protocol/core/common_invariants.h"
+#include "protocol/core/invariants/common_invariants.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
-#include "protocol/core/issued_writes.h"
+#include "protocol/core/invariants/issued_writes.h"
 #include "protocol/core/message.h"
 #include "protocol/core/protocol.h"
-#include "protocol/core/shadow_log.h"
+#include "protocol/core/invariants/shadow_log.h"
 
 #include <cstdint>
 #include <map>

@@ -1,5 +1,5 @@
 // The Raft paper sentence by sentence: Figure 2, sections 5.1 to 5.4, 6, 7 and 8.
-#include "protocol/raft/testing/lone.h"
+#include "protocol/raft/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
 

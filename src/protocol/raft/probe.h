@@ -1,7 +1,7 @@
-// Raft as the simulator and the tests see it (protocol/core/engine_probe.h). Not part of a server.
+// Raft as the simulator and the tests see it (protocol/core/invariants/engine_probe.h). Not part of a server.
 #pragma once
 
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 
 namespace ostraka::protocol::raft {
 

@@ -1,6 +1,6 @@
 // Random schedules: loss, duplication, reordering, crashes, partitions, drifting clocks, changes of
 // membership, transfers, reads; the invariants judge every step.
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "protocol/raft/probe.h"
 #include "protocol/testing/random_run.h"
 

@@ -1,6 +1,6 @@
 // Entries that take long, and entries that are lost: what is sent again, and what only asked about.
 #include "base/plant_bug.h"
-#include "protocol/raft/testing/lone.h"
+#include "protocol/raft/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
 // One follower's log as its leader sees it: what is sent ahead, what is asked about, what is sent
 // again (Raft paper 5.3; thesis 10.2.1). README.md, "Slow is not lost", has the reasons.
 #include "base/planted_bug.h"
-#include "protocol/core/trailing.h"
+#include "protocol/core/flow/trailing.h"
 #include "protocol/raft/raft.h"
 
 #include <algorithm>

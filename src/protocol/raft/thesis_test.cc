@@ -1,6 +1,6 @@
 // The thesis sentence by sentence: 3.8 (persistence), 3.10 (transfer), 4 (membership), 6.2
 // (check-quorum), 6.4 (reads), 9.6 (pre-vote), 10.2 (pipelining); and this product's promises.
-#include "protocol/raft/testing/lone.h"
+#include "protocol/raft/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
 

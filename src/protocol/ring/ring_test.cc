@@ -3,7 +3,7 @@
 
 #include "base/hash.h"
 #include "base/prng.h"
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

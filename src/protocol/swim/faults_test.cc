@@ -5,7 +5,7 @@
 // I-M2  no healthy member is held dead by anybody, and they send at most 5 % more than at rest
 // I-M3  who was removed stays removed; only its owner raises an incarnation
 // I-M4  views are equal within 30 s of a healing
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "protocol/swim/group_test.h"
 
 #include <gmock/gmock.h>

@@ -13,8 +13,8 @@
 #pragma once
 
 #include "base/prng.h"
-#include "protocol/core/cluster_invariants.h"
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/cluster_invariants.h"
+#include "protocol/core/invariants/engine_probe.h"
 #include "protocol/core/protocol.h"
 
 #include <cstdint>

@@ -19,7 +19,7 @@
 // answered with `unsupported`, and what it does not have must not show.
 #pragma once
 
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 
 #include <span>
 #include <string>

@@ -1,7 +1,7 @@
 // What every engine's tests ask in the same way. Under sanitizers they see a tenth of the seeds.
 #pragma once
 
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "protocol/testing/hostile_run.h"
 #include "protocol/testing/random_run.h"
 

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "protocol/core/engine_probe.h"
-#include "protocol/testing/victim.h"
+#include "protocol/core/invariants/engine_probe.h"
+#include "protocol/testing/fuzz_target.h"
 
 #include <cstdint>
 #include <span>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 
 #include <optional>
 #include <string>

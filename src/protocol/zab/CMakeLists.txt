@@ -27,7 +27,7 @@ ostraka_module(
         random_test.cc
         scenario_test.cc
         testing/hostile.h
-        testing/lone.h
+        testing/single_node_harness.h
         testing/small_epochs.h
   FUZZ hostile_peer_fuzz.cc
   TEST_DEPS protocol/testing

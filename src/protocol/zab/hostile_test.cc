@@ -3,7 +3,7 @@
 #include "protocol/zab/testing/hostile.h"
 
 #include "protocol/testing/engine_checks.h"
-#include "protocol/zab/testing/lone.h"
+#include "protocol/zab/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
 

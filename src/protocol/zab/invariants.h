@@ -5,7 +5,7 @@
 // product: in particular "committed" here means that a quorum of the configuration of epoch e's
 // leader has an entry on disk together with current epoch e. One instance per group.
 //
-// How to use it: protocol/core/cluster_invariants.h.
+// How to use it: protocol/core/invariants/cluster_invariants.h.
 //
 // Invariants, by the names that violations have: Z1 one leader per epoch, epochs never fall and
 // current <= accepted on every disk; Z2 only what was proposed is delivered, the same everywhere,
@@ -21,9 +21,9 @@
 
 #include "model/ids.h"
 #include "model/membership.h"
-#include "protocol/core/common_invariants.h"
-#include "protocol/core/issued_writes.h"
-#include "protocol/core/shadow_log.h"
+#include "protocol/core/invariants/common_invariants.h"
+#include "protocol/core/invariants/issued_writes.h"
+#include "protocol/core/invariants/shadow_log.h"
 
 #include <cstdint>
 #include <map>

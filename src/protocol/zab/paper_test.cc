@@ -1,5 +1,5 @@
 // The papers, phase by phase: each test is what one of their sentences asks for.
-#include "protocol/zab/testing/lone.h"
+#include "protocol/zab/testing/single_node_harness.h"
 
 #include <gtest/gtest.h>
 

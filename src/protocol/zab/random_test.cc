@@ -1,6 +1,6 @@
 // Random schedules: loss, duplication, reordering, crashes, partitions, drifting clocks, changes of
 // membership, transfers, reads, epochs that end; the invariants judge every step.
-#include "base/seeds_test.h"
+#include "base/testing/seeds_test.h"
 #include "protocol/testing/random_run.h"
 #include "protocol/zab/testing/small_epochs.h"
 

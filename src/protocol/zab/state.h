@@ -7,7 +7,7 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/event.h"
 #include "protocol/core/lazy_timer.h"
-#include "protocol/core/progress.h"
+#include "protocol/core/flow/progress.h"
 #include "protocol/zab/types.h"
 
 #include <compare>

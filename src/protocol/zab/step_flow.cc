@@ -1,7 +1,7 @@
 // One follower's history as its leader sees it: what is sent ahead, what is asked about, what is
 // sent again. As in Raft's engine (protocol/raft/README.md, "Slow is not lost"): entries have a
 // stream of their own, which keeps its order; nothing is repeated before the follower was asked.
-#include "protocol/core/trailing.h"
+#include "protocol/core/flow/trailing.h"
 #include "protocol/zab/zab.h"
 
 #include <algorithm>

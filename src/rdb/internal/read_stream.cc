@@ -1,6 +1,6 @@
 #include "rdb/internal/read_stream.h"
 
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "rdb/encoding.h"
 #include "rdb/internal/packed.h"
 

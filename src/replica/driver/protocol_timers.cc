@@ -1,6 +1,6 @@
 #include "replica/driver/protocol_timers.h"
 
-#include "replica/internal/common_turn.h"
+#include "replica/driver/timer_alignment.h"
 
 #include <cstddef>
 

@@ -8,8 +8,8 @@
 #include "port/executor.h"
 #include "protocol/core/effects.h"
 #include "replica/driver/replica_state.h"
-#include "replica/internal/driver.h"
-#include "replica/internal/protocol_clock.h"
+#include "replica/driver/driver.h"
+#include "replica/clock/protocol_clock.h"
 #include "replica/options.h"
 
 #include <memory>

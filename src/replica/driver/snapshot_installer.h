@@ -9,8 +9,8 @@
 #include "model/ids.h"
 #include "protocol/core/effects.h"
 #include "protocol/core/protocol.h"
-#include "replica/internal/apply_loop.h"
-#include "replica/internal/log_cache.h"
+#include "replica/driver/apply_loop.h"
+#include "replica/log/log_cache.h"
 #include "replica/listener.h"
 #include "replica/log/log_writer.h"
 

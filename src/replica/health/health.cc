@@ -1,8 +1,8 @@
 #include "replica/health/health.h"
 
 #include "base/planted_bug.h"
-#include "codec/operation.h"
-#include "codec/transaction.h"
+#include "codec/command/operation.h"
+#include "codec/txn/transaction.h"
 
 #include <algorithm>
 #include <utility>

@@ -9,7 +9,7 @@
 #include "protocol/core/effects.h"
 #include "protocol/core/protocol.h"
 #include "replica/driver/replica_state.h"
-#include "replica/internal/ring_queue.h"
+#include "replica/driver/ring_queue.h"
 #include "replica/replica.h"
 
 #include <cstdint>

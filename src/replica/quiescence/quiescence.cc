@@ -1,7 +1,7 @@
 #include "replica/quiescence/quiescence.h"
 
-#include "replica/node_leases.h"
-#include "replica/node_promises.h"
+#include "replica/quiescence/node_leases.h"
+#include "replica/quiescence/node_promises.h"
 
 #include <algorithm>
 #include <string>

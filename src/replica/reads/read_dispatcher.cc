@@ -1,9 +1,9 @@
 #include "replica/reads/read_dispatcher.h"
 
-#include "codec/script_stop.h"
-#include "replica/clock_fence.h"
-#include "replica/node_leases.h"
-#include "replica/node_promises.h"
+#include "codec/command/script_stop.h"
+#include "replica/clock/clock_fence.h"
+#include "replica/quiescence/node_leases.h"
+#include "replica/quiescence/node_promises.h"
 
 #include <optional>
 #include <string>

@@ -1,8 +1,8 @@
 #include "router/sharded/async_calls.h"
 
-#include "codec/result_value.h"
-#include "router/internal/shard_routers.h"
-#include "router/internal/sharded_waits.h"
+#include "codec/command/result_value.h"
+#include "router/sharded/shard_routers.h"
+#include "router/blocking/sharded_waits.h"
 
 #include <algorithm>
 #include <iterator>

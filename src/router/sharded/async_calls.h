@@ -8,7 +8,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/transaction.h"
+#include "codec/txn/transaction.h"
 #include "port/executor.h"
 #include "router/router.h"
 #include "router/sharded/sharded_context.h"

@@ -1,8 +1,8 @@
 #include "router/sharded/command_route.h"
 
-#include "codec/collection.h"
-#include "codec/position.h"
-#include "codec/transaction.h"
+#include "codec/types/collection.h"
+#include "codec/cluster/position.h"
+#include "codec/txn/transaction.h"
 
 #include <algorithm>
 #include <cstring>

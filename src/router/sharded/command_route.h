@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "model/ids.h"
 #include "router/shard_map.h"
 

@@ -1,8 +1,8 @@
 #include "router/sharded/scatter.h"
 
-#include "codec/operation.h"
-#include "router/internal/flush_scatter.h"
-#include "router/internal/read_scatter.h"
+#include "codec/command/operation.h"
+#include "router/sharded/flush_scatter.h"
+#include "router/sharded/read_scatter.h"
 
 #include <algorithm>
 #include <utility>

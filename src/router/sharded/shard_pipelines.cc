@@ -1,7 +1,7 @@
 #include "router/sharded/shard_pipelines.h"
 
-#include "codec/operation.h"
-#include "codec/transaction.h"
+#include "codec/command/operation.h"
+#include "codec/txn/transaction.h"
 
 #include <algorithm>
 #include <utility>

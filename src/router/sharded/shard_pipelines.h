@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "model/ids.h"
-#include "router/internal/shard_routers.h"
+#include "router/sharded/shard_routers.h"
 #include "router/sharded/routed_call.h"
 #include "router/sharded/session_services.h"
 

@@ -1,7 +1,7 @@
 #include "router/sharded/sharded_context.h"
 
-#include "router/internal/shard_routers.h"
-#include "router/internal/sharded_session.h"
+#include "router/sharded/shard_routers.h"
+#include "router/sharded/sharded_session.h"
 
 #include <algorithm>
 #include <utility>

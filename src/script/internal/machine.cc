@@ -1,7 +1,7 @@
 #include "script/internal/machine.h"
 
 #include "base/assert.h"
-#include "codec/resp_writer.h"
+#include "codec/resp/resp_writer.h"
 #include "script/internal/guards.h"
 #include "script/internal/sandbox.h"
 #include "script/internal/string_table.h"

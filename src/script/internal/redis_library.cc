@@ -1,5 +1,5 @@
 // The table `redis` of scripts.
-#include "base/sha1.h"
+#include "base/digest/sha1.h"
 #include "script/internal/machine.h"
 #include "script/internal/sandbox.h"
 #include "script/internal/values.h"

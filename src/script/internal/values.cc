@@ -1,6 +1,6 @@
 #include "script/internal/values.h"
 
-#include "codec/resp_writer.h"
+#include "codec/resp/resp_writer.h"
 
 #include <charconv>
 #include <cmath>

@@ -3,7 +3,7 @@
 
 #include "base/planted_bug.h"
 #include "base/result.h"
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 
 #include <string>
 

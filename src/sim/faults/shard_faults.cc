@@ -1,6 +1,6 @@
 #include "sim/faults/shard_faults.h"
 
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 #include "sim/operator.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "sim/invariants/protocol_observer.h"
 
 #include "model/replication_descriptor.h"
-#include "protocol/appointed/probe.h"
+#include "protocol/primary_backup/probe.h"
 
 #include <deque>
 #include <utility>

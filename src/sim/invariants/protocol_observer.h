@@ -9,8 +9,8 @@
 
 #include "base/time.h"
 #include "model/shard.h"
-#include "protocol/core/cluster_invariants.h"
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/cluster_invariants.h"
+#include "protocol/core/invariants/engine_probe.h"
 #include "protocol/core/protocol.h"
 #include "sim/lessons/recording.h"
 #include "sim/schedule/message_control.h"

@@ -9,7 +9,7 @@
 
 #include "model/ids.h"
 #include "protocol/core/effects.h"
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 #include "protocol/core/message.h"
 
 #include <cstdint>

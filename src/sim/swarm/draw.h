@@ -3,7 +3,7 @@
 // docs/design/0027-swarm.md.
 #pragma once
 
-#include "protocol/core/engine_probe.h"
+#include "protocol/core/invariants/engine_probe.h"
 
 #include <cstdint>
 #include <string>

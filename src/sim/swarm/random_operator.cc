@@ -1,6 +1,6 @@
 #include "sim/swarm/random_operator.h"
 
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 
 #include <fmt/format.h>
 

@@ -1,7 +1,7 @@
 #include "store/internal/checkpointer.h"
 
 #include "base/assert.h"
-#include "store/internal/engine_replacement.h"
+#include "store/repair/engine_replacement.h"
 
 #include <algorithm>
 #include <optional>

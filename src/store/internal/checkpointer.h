@@ -13,8 +13,8 @@
 #include "port/executor.h"
 #include "replica/replica.h"
 #include "store/internal/context.h"
-#include "store/internal/shard_walk.h"
-#include "store/internal/snapshot_sender.h"
+#include "store/internal/shard_scan.h"
+#include "store/snapshot/snapshot_sender.h"
 
 #include <cstdint>
 #include <functional>

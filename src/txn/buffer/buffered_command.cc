@@ -1,7 +1,7 @@
 #include "txn/buffer/buffered_command.h"
 
 #include "base/planted_bug.h"
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "router/sharded/commit_wait.h"
 #include "txn/buffer/cross_shard.h"
 #include "txn/buffer/keyspace_operations.h"

@@ -1,6 +1,6 @@
 #include "txn/buffer/cross_shard.h"
 
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "txn/buffer/cross_shard_run.h"
 
 #include <utility>

@@ -6,7 +6,7 @@
 // Threads: one reactor.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "router/sharded/async_calls.h"
 #include "txn/buffer/txn_buffer.h"
 

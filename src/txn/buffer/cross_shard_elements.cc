@@ -1,6 +1,6 @@
 // Elements that go from one key to another, or are taken from the first key that has any. Nothing
 // else of a collection leaves its shard.
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "txn/buffer/cross_shard_run.h"
 
 #include <algorithm>

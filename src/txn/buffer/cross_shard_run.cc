@@ -1,7 +1,7 @@
 #include "txn/buffer/cross_shard_run.h"
 
-#include "codec/collection.h"
-#include "codec/transaction.h"
+#include "codec/types/collection.h"
+#include "codec/txn/transaction.h"
 #include "txn/commit/two_phase_commit.h"
 
 #include <algorithm>

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "router/sharded/async_calls.h"
 #include "txn/buffer/txn_buffer.h"
 

@@ -1,6 +1,6 @@
 #include "txn/buffer/cross_shard_scripts.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "port/script.h"
 #include "txn/buffer/buffered_command.h"
 #include "txn/buffer/txn_buffer.h"

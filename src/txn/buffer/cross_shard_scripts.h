@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "router/sharded/async_calls.h"
 #include "router/sharded/sharded_context.h"
 

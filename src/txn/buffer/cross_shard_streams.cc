@@ -1,6 +1,6 @@
 // Reads of several streams: each is read by itself, and the answers are joined.
-#include "codec/collection.h"
-#include "codec/stream.h"
+#include "codec/types/collection.h"
+#include "codec/types/stream.h"
 #include "txn/buffer/cross_shard_run.h"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Operations that need whole values, or make one.
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "txn/buffer/cross_shard_run.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "txn/buffer/keyspace_operations.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "txn/buffer/keyspace_scan.h"
 #include "txn/buffer/keyspace_swap.h"
 

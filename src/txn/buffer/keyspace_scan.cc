@@ -2,8 +2,8 @@
 
 #include "base/glob.h"
 #include "base/prng.h"
-#include "codec/position.h"
-#include "codec/result_value.h"
+#include "codec/cluster/position.h"
+#include "codec/command/result_value.h"
 
 #include <algorithm>
 #include <iterator>

@@ -4,7 +4,7 @@
 // Threads: one reactor.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "txn/buffer/txn_buffer.h"
 
 #include <memory>

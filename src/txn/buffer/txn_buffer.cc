@@ -1,7 +1,7 @@
 // Looking at keys, and at what writes would do to them.
 #include "txn/buffer/txn_buffer.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "txn/commit/two_phase_commit.h"
 #include "txn/locks/key_locks.h"
 #include "txn/snapshot/snapshot.h"

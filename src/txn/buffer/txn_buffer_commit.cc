@@ -1,6 +1,6 @@
 // The end of a transaction that has looked before it wrote.
 #include "base/planted_bug.h"
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "txn/buffer/txn_buffer.h"
 #include "txn/commit/two_phase_commit.h"
 

@@ -1,7 +1,7 @@
 #include "txn/commit/commit_batcher.h"
 
-#include "codec/result_value.h"
-#include "codec/transaction.h"
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
 #include "txn/commit/committed_results.h"
 #include "txn/commit/parallel_commit.h"
 #include "txn/commit/round.h"

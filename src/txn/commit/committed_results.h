@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/bytes.h"
-#include "codec/past.h"
-#include "codec/result_value.h"
+#include "codec/txn/mvcc.h"
+#include "codec/command/result_value.h"
 #include "txn/commit/prepare_timestamps.h"
 
 #include <optional>

@@ -1,7 +1,7 @@
 #include "txn/commit/parallel_commit.h"
 
 #include "base/assert.h"
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/committed_results.h"
 #include "txn/commit/round.h"

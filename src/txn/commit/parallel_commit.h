@@ -37,7 +37,7 @@
 // Design: docs/design/0017-transactions.md. Threads: one reactor.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "txn/commit/commit_batcher.h"
 #include "txn/coordinator.h"
 

@@ -1,8 +1,8 @@
 // The moments at which the shards of a transaction have staged or sealed, for its commit. A value.
 #pragma once
 
-#include "codec/past.h"
-#include "codec/result_value.h"
+#include "codec/txn/mvcc.h"
+#include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
 
 #include <algorithm>

@@ -1,7 +1,7 @@
 #include "txn/commit/round.h"
 
 #include "base/assert.h"
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 
 #include <algorithm>
 #include <map>

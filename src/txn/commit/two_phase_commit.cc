@@ -1,8 +1,8 @@
 #include "txn/commit/two_phase_commit.h"
 
 #include "base/assert.h"
-#include "codec/collection.h"
-#include "codec/result_value.h"
+#include "codec/types/collection.h"
+#include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/committed_results.h"
 #include "txn/commit/round.h"

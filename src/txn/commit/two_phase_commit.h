@@ -35,7 +35,7 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "txn/commit/commit_batcher.h"
 #include "txn/coordinator.h"
 

@@ -1,6 +1,6 @@
 #include "txn/locks/keyspace_flush.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/committed_results.h"
 #include "txn/locks/shard_lock.h"

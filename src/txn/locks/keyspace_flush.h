@@ -5,7 +5,7 @@
 // Threads: one reactor.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "txn/coordinator.h"
 
 #include <memory>

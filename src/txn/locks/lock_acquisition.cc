@@ -1,6 +1,6 @@
 #include "txn/locks/lock_acquisition.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 

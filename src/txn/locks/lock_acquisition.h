@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/transaction.h"
+#include "codec/txn/transaction.h"
 #include "txn/coordinator.h"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 #include "txn/locks/shard_lock.h"
 
 #include "codec/txn/steps.h"
-#include "router/shard_walk.h"
+#include "router/sharded/shard_scan.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
 

@@ -28,7 +28,7 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/transaction.h"
+#include "codec/txn/transaction.h"
 #include "txn/commit/prepare_timestamps.h"
 #include "txn/coordinator.h"
 

@@ -1,6 +1,6 @@
 #include "txn/snapshot/every_shard.h"
 
-#include "router/shard_walk.h"
+#include "router/sharded/shard_scan.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"
 

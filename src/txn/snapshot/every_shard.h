@@ -5,8 +5,8 @@
 
 #include "base/result.h"
 #include "base/time.h"
-#include "codec/operation.h"
-#include "codec/past.h"
+#include "codec/command/operation.h"
+#include "codec/txn/mvcc.h"
 #include "txn/coordinator.h"
 
 #include <functional>

@@ -1,6 +1,6 @@
 #include "txn/snapshot/snapshot.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/two_phase_commit.h"
 

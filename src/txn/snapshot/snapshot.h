@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "codec/past.h"
+#include "codec/txn/mvcc.h"
 #include "txn/commit/round.h"
 #include "txn/coordinator.h"
 #include "txn/snapshot/every_shard.h"

@@ -1,6 +1,6 @@
 #include "txn/snapshot/snapshot_timestamp.h"
 
-#include "codec/past.h"
+#include "codec/txn/mvcc.h"
 #include "codec/txn/steps.h"
 #include "txn/commit/round.h"
 #include "txn/commit/two_phase_commit.h"

@@ -24,7 +24,7 @@
 // Design: docs/design/0018-the-past.md. Threads: one reactor.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "txn/coordinator.h"
 
 #include <memory>

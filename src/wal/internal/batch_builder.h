@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/log_record.h"
+#include "codec/log/log_record.h"
 #include "port/log_store.h"
 #include "wal/internal/segment.h"
 

@@ -1,6 +1,6 @@
 #include "wal/internal/entry_reader.h"
 
-#include "codec/log_record.h"
+#include "codec/log/log_record.h"
 
 #include <fmt/format.h>
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/planted_bug.h"
-#include "codec/log_record.h"
+#include "codec/log/log_record.h"
 #include "port/file_system.h"
 #include "wal/wal.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "codec/log_record.h"
+#include "codec/log/log_record.h"
 #include "port/file_system.h"
 #include "wal/internal/segment.h"
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "codec/http.h"
+#include "codec/http/http.h"
 #include "gateway/http/server.h"
 #include "port/network.h"
 

@@ -1,7 +1,7 @@
 #include "gateway/resp/connection/blocking_state.h"
 
 #include "gateway/memory/client_memory.h"
-#include "gateway/resp/internal/transaction_plan.h"
+#include "gateway/resp/txn/transaction_plan.h"
 
 #include <utility>
 

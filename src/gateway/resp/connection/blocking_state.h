@@ -6,7 +6,7 @@
 
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
-#include "gateway/resp/internal/blocked.h"
+#include "gateway/resp/blocking/blocked_command.h"
 
 #include <cstddef>
 #include <string_view>

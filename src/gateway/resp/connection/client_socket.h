@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "gateway/resp/internal/server_context.h"
+#include "gateway/resp/server/server_context.h"
 #include "port/network.h"
 
 #include <cstddef>

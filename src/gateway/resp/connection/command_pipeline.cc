@@ -1,14 +1,14 @@
 #include "gateway/resp/connection/command_pipeline.h"
 
-#include "codec/resp_number.h"
+#include "codec/resp/resp_number.h"
 #include "gateway/resp/connection/slow_commands.h"
-#include "gateway/resp/internal/errors.h"
-#include "gateway/resp/internal/found_keys.h"
-#include "gateway/resp/internal/handlers.h"
-#include "gateway/resp/internal/open_commands.h"
-#include "gateway/resp/internal/publishing.h"
-#include "gateway/resp/internal/transaction_plan.h"
-#include "gateway/resp/key_events.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/server/keyspace_hits.h"
+#include "gateway/resp/command/handlers.h"
+#include "gateway/resp/txn/interactive_commands.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/txn/transaction_plan.h"
+#include "gateway/resp/pubsub/keyspace_notifications.h"
 
 #include <algorithm>
 #include <utility>

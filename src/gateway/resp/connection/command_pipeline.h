@@ -5,10 +5,10 @@
 // Threads: the server's reactor.
 #pragma once
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/in_flight_window.h"
-#include "gateway/resp/internal/pipeline.h"
+#include "gateway/resp/connection/pipeline.h"
 #include "router/router.h"
 
 #include <cstddef>

@@ -1,8 +1,8 @@
 #include "gateway/resp/connection/connection.h"
 
 #include "gateway/resp/connection/pause_check.h"
-#include "gateway/resp/internal/logins.h"
-#include "gateway/resp/internal/publishing.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/pubsub/publishing.h"
 
 #include <algorithm>
 #include <string>

@@ -4,11 +4,11 @@
 #pragma once
 
 #include "base/bytes.h"
-#include "codec/resp_parser.h"
+#include "codec/resp/resp_parser.h"
 #include "gateway/resp/connection/client_socket.h"
-#include "gateway/resp/internal/client_state.h"
-#include "gateway/resp/internal/pipeline.h"
-#include "gateway/resp/internal/server_context.h"
+#include "gateway/resp/connection/client_state.h"
+#include "gateway/resp/connection/pipeline.h"
+#include "gateway/resp/server/server_context.h"
 
 #include <memory>
 

@@ -1,17 +1,17 @@
 #include "gateway/resp/connection/dispatcher.h"
 
 #include "base/assert.h"
-#include "codec/resp_number.h"
-#include "gateway/resp/internal/databases.h"
-#include "gateway/resp/internal/encoders.h"
-#include "gateway/resp/internal/errors.h"
-#include "gateway/resp/internal/leaderless_commands.h"
-#include "gateway/resp/internal/logins.h"
-#include "gateway/resp/internal/open_commands.h"
-#include "gateway/resp/internal/publishing.h"
-#include "gateway/resp/internal/redirect.h"
-#include "gateway/resp/internal/together.h"
-#include "gateway/resp/internal/transaction_plan.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/txn/interactive_commands.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/cluster/redirect.h"
+#include "gateway/resp/database/colocation.h"
+#include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
 #include <memory>

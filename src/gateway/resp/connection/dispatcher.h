@@ -10,7 +10,7 @@
 #include "gateway/resp/connection/job_runner.h"
 #include "gateway/resp/connection/key_tracker.h"
 #include "gateway/resp/connection/multi_exec.h"
-#include "gateway/resp/internal/handlers.h"
+#include "gateway/resp/command/handlers.h"
 
 #include <string>
 

@@ -1,10 +1,10 @@
 #include "gateway/resp/connection/job_runner.h"
 
 #include "gateway/resp/connection/watched_keys.h"
-#include "gateway/resp/internal/databases.h"
-#include "gateway/resp/internal/errors.h"
-#include "gateway/resp/internal/handlers.h"
-#include "gateway/resp/internal/local.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/handlers.h"
+#include "gateway/resp/command/local.h"
 
 #include <utility>
 

@@ -6,7 +6,7 @@
 
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
-#include "gateway/resp/internal/job.h"
+#include "gateway/resp/command/job.h"
 #include "port/executor.h"
 
 #include <cstddef>

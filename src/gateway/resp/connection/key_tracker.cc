@@ -1,6 +1,6 @@
 #include "gateway/resp/connection/key_tracker.h"
 
-#include "gateway/resp/internal/transaction_plan.h"
+#include "gateway/resp/txn/transaction_plan.h"
 
 #include <string>
 #include <utility>

@@ -7,8 +7,8 @@
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/push_sender.h"
-#include "gateway/resp/internal/tracked_client.h"
-#include "gateway/resp/tracking.h"
+#include "gateway/resp/tracking/tracked_client.h"
+#include "gateway/resp/tracking/tracking.h"
 
 #include <memory>
 #include <optional>

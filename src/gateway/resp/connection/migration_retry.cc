@@ -1,7 +1,7 @@
 #include "gateway/resp/connection/migration_retry.h"
 
-#include "gateway/resp/internal/databases.h"
-#include "gateway/resp/internal/handlers.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/handlers.h"
 
 #include <optional>
 #include <string>

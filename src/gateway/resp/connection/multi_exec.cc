@@ -1,14 +1,14 @@
 #include "gateway/resp/connection/multi_exec.h"
 
 #include "gateway/resp/connection/watched_keys.h"
-#include "gateway/resp/internal/databases.h"
-#include "gateway/resp/internal/errors.h"
-#include "gateway/resp/internal/handlers.h"
-#include "gateway/resp/internal/logins.h"
-#include "gateway/resp/internal/publishing.h"
-#include "gateway/resp/internal/script_plan.h"
-#include "gateway/resp/internal/together.h"
-#include "gateway/resp/internal/transaction_plan.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/handlers.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/script/script_plan.h"
+#include "gateway/resp/database/colocation.h"
+#include "gateway/resp/txn/transaction_plan.h"
 
 #include <algorithm>
 #include <utility>

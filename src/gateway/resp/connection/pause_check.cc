@@ -1,7 +1,7 @@
 #include "gateway/resp/connection/pause_check.h"
 
-#include "gateway/resp/internal/publishing.h"
-#include "gateway/resp/internal/script_header.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/script/script_header.h"
 
 #include <algorithm>
 #include <string>

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "gateway/resp/command_table.h"
-#include "gateway/resp/internal/client_state.h"
-#include "gateway/resp/internal/server_context.h"
+#include "gateway/resp/connection/client_state.h"
+#include "gateway/resp/server/server_context.h"
 
 namespace ostraka::gateway::resp {
 

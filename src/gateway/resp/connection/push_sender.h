@@ -3,11 +3,11 @@
 // Threads: the server's reactor.
 #pragma once
 
-#include "gateway/resp/channels.h"
+#include "gateway/resp/pubsub/channels.h"
 #include "gateway/resp/connection/command_pipeline.h"
 #include "gateway/resp/connection/connection_context.h"
 #include "gateway/resp/connection/job_runner.h"
-#include "gateway/resp/internal/monitors.h"
+#include "gateway/resp/server/monitors.h"
 
 namespace ostraka::gateway::resp {
 

@@ -1,6 +1,6 @@
 #include "gateway/resp/connection/slow_commands.h"
 
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 
 #include <algorithm>
 #include <string>

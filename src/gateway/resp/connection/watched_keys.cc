@@ -1,7 +1,7 @@
 #include "gateway/resp/connection/watched_keys.h"
 
-#include "gateway/resp/internal/database_moves.h"
-#include "gateway/resp/internal/databases.h"
+#include "gateway/resp/database/database_migrations.h"
+#include "gateway/resp/database/databases.h"
 
 #include <algorithm>
 

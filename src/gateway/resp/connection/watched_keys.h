@@ -1,8 +1,8 @@
 // WATCH across a database migration.
 #pragma once
 
-#include "gateway/resp/internal/client_state.h"
-#include "gateway/resp/internal/server_context.h"
+#include "gateway/resp/connection/client_state.h"
+#include "gateway/resp/server/server_context.h"
 
 namespace ostraka::gateway::resp {
 

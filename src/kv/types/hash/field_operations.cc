@@ -1,10 +1,10 @@
 #include "kv/types/hash/field_operations.h"
 
 #include "base/hash.h"
-#include "codec/field_expiry.h"
+#include "codec/types/field_expiry.h"
 #include "kv/apply/limits.h"
-#include "kv/internal/collection_operations.h"
-#include "kv/internal/stored.h"
+#include "kv/types/collection/collection_operations.h"
+#include "kv/state/stored_keys.h"
 #include "kv/keys/expiry.h"
 
 #include <algorithm>

@@ -4,9 +4,9 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "kv/internal/live_keys.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/state/live_keys.h"
 #include "model/ids.h"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "kv/types/stream/stream_context.h"
 
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "kv/apply/limits.h"
 
 namespace ostraka::kv {

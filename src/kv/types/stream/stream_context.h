@@ -3,12 +3,12 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "codec/stream.h"
-#include "kv/internal/live_keys.h"
-#include "kv/internal/stream.h"
-#include "kv/internal/stream_group.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "codec/types/stream.h"
+#include "kv/state/live_keys.h"
+#include "kv/types/stream/stream.h"
+#include "kv/types/stream/stream_group.h"
 #include "model/ids.h"
 
 #include <cstdint>

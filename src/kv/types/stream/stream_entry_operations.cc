@@ -1,7 +1,7 @@
 #include "kv/types/stream/stream_entry_operations.h"
 
 #include "base/assert.h"
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "kv/apply/limits.h"
 
 #include <algorithm>

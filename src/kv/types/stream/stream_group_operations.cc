@@ -1,7 +1,7 @@
 #include "kv/types/stream/stream_group_operations.h"
 
 #include "kv/apply/limits.h"
-#include "kv/internal/collection_operations.h"
+#include "kv/types/collection/collection_operations.h"
 
 namespace ostraka::kv {
 

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
 #include "kv/types/stream/stream_context.h"
 
 namespace ostraka::kv {

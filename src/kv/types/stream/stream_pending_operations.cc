@@ -1,8 +1,8 @@
 #include "kv/types/stream/stream_pending_operations.h"
 
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "kv/apply/limits.h"
-#include "kv/internal/collection_operations.h"
+#include "kv/types/collection/collection_operations.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,9 +1,9 @@
 #include "kv/types/stream/stream_reads.h"
 
 #include "base/planted_bug.h"
-#include "codec/collection.h"
+#include "codec/types/collection.h"
 #include "kv/apply/limits.h"
-#include "kv/internal/collection_operations.h"
+#include "kv/types/collection/collection_operations.h"
 
 #include <algorithm>
 #include <limits>

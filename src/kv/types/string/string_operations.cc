@@ -1,7 +1,7 @@
 #include "kv/types/string/string_operations.h"
 
 #include "kv/apply/limits.h"
-#include "kv/internal/number.h"
+#include "kv/types/string/number.h"
 #include "kv/keys/expiry.h"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Chain replication: the product's own state machine (protocol/appointed) in the laboratory. Page:
+// Chain replication: the product's own state machine (protocol/primary_backup) in the laboratory. Page:
 // docs/lab/chain.md.
 //
 // Source: van Renesse and Schneider, "Chain replication for supporting high throughput and

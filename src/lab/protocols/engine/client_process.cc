@@ -1,6 +1,6 @@
 #include "lab/protocols/engine/client_process.h"
 
-#include "lab/protocols/engine/appointment_wire.h"
+#include "lab/protocols/engine/primary_config_wire.h"
 
 #include <fmt/format.h>
 

@@ -7,7 +7,7 @@
 
 #include "base/time.h"
 #include "lab/core/process.h"
-#include "model/appointment.h"
+#include "model/primary_config.h"
 
 #include <cstdint>
 #include <deque>

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/plant_bug.h"
 #include "base/result.h"
-#include "lab/protocols/engine/appointment_wire.h"
+#include "lab/protocols/engine/primary_config_wire.h"
 
 #include <fmt/format.h>
 

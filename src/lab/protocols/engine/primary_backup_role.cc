@@ -1,7 +1,7 @@
 #include "lab/protocols/engine/primary_backup_role.h"
 
-#include "lab/protocols/engine/appointment_wire.h"
-#include "protocol/appointed/types.h"
+#include "lab/protocols/engine/primary_config_wire.h"
+#include "protocol/primary_backup/types.h"
 
 #include <fmt/format.h>
 

@@ -7,7 +7,7 @@
 #include "lab/core/process.h"
 #include "lab/protocols/engine/spec.h"
 #include "lab/protocols/engine/wire.h"
-#include "model/appointment.h"
+#include "model/primary_config.h"
 
 #include <memory>
 #include <set>

@@ -6,7 +6,7 @@
 
 #include "base/planted_bug.h"
 #include "lab/core/value.h"
-#include "protocol/core/cluster_invariants.h"
+#include "protocol/core/invariants/cluster_invariants.h"
 #include "protocol/core/protocol.h"
 
 #include <cstddef>

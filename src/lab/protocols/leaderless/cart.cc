@@ -1,8 +1,8 @@
 #include "lab/protocols/leaderless/cart.h"
 
-#include "leaderless/layout.h"
-#include "leaderless/merkle_tree.h"
-#include "leaderless/owners.h"
+#include "leaderless/membership/layout.h"
+#include "leaderless/repair/merkle_tree.h"
+#include "leaderless/membership/owners.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

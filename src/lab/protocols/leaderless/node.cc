@@ -1,14 +1,14 @@
 #include "lab/protocols/leaderless/node.h"
 
 #include "base/assert.h"
-#include "codec/operation.h"
-#include "codec/result_value.h"
-#include "codec/siblings.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "codec/leaderless/siblings.h"
 #include "engine_memory/engine_memory.h"
 #include "lab/protocols/leaderless/ports.h"
 #include "lab/protocols/leaderless/wire.h"
 #include "leaderless/service.h"
-#include "leaderless/written_records.h"
+#include "leaderless/storage/written_records.h"
 #include "router/router.h"
 #include "sim_ports/sim_disk.h"
 

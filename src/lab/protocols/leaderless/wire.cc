@@ -1,9 +1,9 @@
 #include "lab/protocols/leaderless/wire.h"
 
 #include "base/result.h"
-#include "codec/operation.h"
+#include "codec/command/operation.h"
 #include "lab/protocols/leaderless/cart.h"
-#include "leaderless/merkle_tree.h"
+#include "leaderless/repair/merkle_tree.h"
 #include "leaderless/record.h"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Who is who, what is told; and the acceptors.
-#include "lab/protocols/atomic_commit/cast.h"
+#include "lab/protocols/atomic_commit/setup.h"
 #include "lab/protocols/paxos_commit/roles.h"
 
 #include <fmt/format.h>

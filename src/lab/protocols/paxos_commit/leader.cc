@@ -1,4 +1,4 @@
-#include "lab/protocols/atomic_commit/cast.h"
+#include "lab/protocols/atomic_commit/setup.h"
 #include "lab/protocols/paxos_commit/roles.h"
 
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 #include "lab/protocols/paxos_commit/paxos_commit.h"
 
-#include "lab/protocols/atomic_commit/cast.h"
+#include "lab/protocols/atomic_commit/setup.h"
 #include "lab/protocols/paxos_commit/roles.h"
 
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
 #include "lab/protocols/primary_backup/primary_backup.h"
 
-#include "lab/protocols/appointed/shard.h"
+#include "lab/protocols/primary_backup_common/shard.h"
 #include "lab/protocols/engine/cluster.h"
 #include "model/replication_names.h"
 

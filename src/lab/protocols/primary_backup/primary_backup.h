@@ -1,4 +1,4 @@
-// Primary–backup: the product's own state machine (protocol/appointed) in the laboratory. Page:
+// Primary–backup: the product's own state machine (protocol/primary_backup) in the laboratory. Page:
 // docs/lab/primary_backup.md.
 //
 // Source: Lamport, Malkhi and Zhou, "Vertical Paxos and primary-backup replication", 2009; the

@@ -1,6 +1,6 @@
 #include "lab/protocols/three_phase_commit/three_phase_commit.h"
 
-#include "lab/protocols/atomic_commit/cast.h"
+#include "lab/protocols/atomic_commit/setup.h"
 #include "lab/protocols/three_phase_commit/roles.h"
 
 namespace ostraka::lab {

@@ -1,6 +1,6 @@
 #include "lab/protocols/two_phase_commit/roles.h"
 
-#include "lab/protocols/atomic_commit/cast.h"
+#include "lab/protocols/atomic_commit/setup.h"
 
 #include <string>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "model/ids.h"
-#include "protocol/core/issued_writes.h"
+#include "protocol/core/invariants/issued_writes.h"
 #include "protocol/core/protocol.h"
 
 #include <map>

@@ -1,6 +1,6 @@
 #include "sim/workloads/txn/sequential_write_workload.h"
 
-#include "codec/result_value.h"
+#include "codec/command/result_value.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

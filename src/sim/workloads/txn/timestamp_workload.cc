@@ -1,6 +1,6 @@
 #include "sim/workloads/txn/timestamp_workload.h"
 
-#include "codec/position.h"
+#include "codec/cluster/position.h"
 
 #include <fmt/format.h>
 

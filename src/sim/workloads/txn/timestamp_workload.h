@@ -4,7 +4,7 @@
 // Threads: one.
 #pragma once
 
-#include "codec/past.h"
+#include "codec/txn/mvcc.h"
 #include "sim/workloads/txn/cross_shard_workload.h"
 
 #include <cstddef>

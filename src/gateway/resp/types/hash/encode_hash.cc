@@ -1,9 +1,9 @@
 // HSET and its variants, and HINCRBY. The commands that hashes share with sets, such as HGET and
 // HDEL, are in encode_collections.cc.
-#include "codec/collection.h"
-#include "codec/resp_number.h"
-#include "gateway/resp/internal/encoders.h"
-#include "gateway/resp/internal/errors.h"
+#include "codec/types/collection.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
 
 #include <cstdint>
 

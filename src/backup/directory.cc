@@ -1,0 +1,161 @@
+#include "backup/directory.h"
+
+#include "backup/format/file_names.h"
+#include "base/hash.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <string_view>
+#include <utility>
+
+namespace ostraka::backup {
+namespace {
+
+constexpr std::uint64_t kManifestBytesMax = std::uint64_t{1} << 30;
+constexpr std::size_t kVerifiedAtOnce = std::size_t{1} << 20;
+
+// 0: it is no point.
+std::uint32_t point_named(std::string_view name) {
+  std::uint32_t number = 0;
+  if (name.starts_with(kPointPrefix)) {
+    static_cast<void>(std::from_chars(name.begin() + kPointPrefix.size(), name.end(), number));
+  }
+  return name == point_path(number) ? number : 0;
+}
+
+std::string trouble_with(const std::string& path, const base::Error& error) {
+  return error.code == base::ErrorCode::not_found
+             ? path + " is missing"
+             : fmt::format("{} cannot be read: {}", path, error.context);
+}
+
+base::Result<Manifest> read_manifest(port::FileSystem& files, std::uint32_t point,
+                                     bool is_finished) {
+  const std::string path = is_finished ? manifest_path(point) : unfinished_path(point);
+  const auto encoded = port::read_whole_file(files, path, kManifestBytesMax);
+  if (!encoded.has_value()) {
+    return base::fail(encoded.error().code, trouble_with(path, encoded.error()));
+  }
+  base::Result<Manifest> manifest = decode_manifest(*encoded);
+  if (!manifest.has_value()) {
+    return base::fail(manifest.error().code, path + " " + manifest.error().context);
+  }
+  if (manifest->number != point || manifest->unfinished.has_value() == is_finished) {
+    return base::fail(base::ErrorCode::corruption, path + " does not match its file name");
+  }
+  return manifest;
+}
+
+// Rows are written only while `unfinished` is there, which goes when the manifest is.
+base::Result<bool> was_finished(port::FileSystem& files, std::uint32_t point) {
+  OSTRAKA_ASSIGN(const auto names, files.list(point_path(point)));
+  const auto has = [&](const std::string& path) {
+    return std::ranges::find(names, path.substr(path.find('/') + 1)) != names.end();
+  };
+  const auto is_of_rows = [](const std::string& name) { return name.ends_with(kRowsSuffix); };
+  return has(manifest_path(point)) ||
+         (!has(unfinished_path(point)) && std::ranges::any_of(names, is_of_rows));
+}
+
+// Empty: nothing is wrong.
+base::Result<std::string> compare_file(port::FileSystem& files, const std::string& path,
+                                       const RowsFile& expected,
+                                       const std::function<void(std::uint64_t)>& on_read) {
+  OSTRAKA_ASSIGN(const auto file, files.open(path, port::OpenMode::read_only));
+  OSTRAKA_ASSIGN(const std::uint64_t size, file->size());
+  if (size != expected.bytes) {
+    return fmt::format("{} has {} bytes instead of {}", path, size, expected.bytes);
+  }
+  base::Hasher hasher;
+  hasher.reset(0);
+  std::string piece(std::min<std::uint64_t>(size, kVerifiedAtOnce), '\0');
+  for (std::uint64_t offset = 0; offset < size; offset += piece.size()) {
+    OSTRAKA_ASSIGN(const std::size_t count, file->read_at(offset, piece));
+    hasher.update(base::ByteView(piece).substr(0, count));
+    on_read(count);
+  }
+  return hasher.digest() == expected.checksum ? std::string()
+                                              : path + " is damaged: checksum mismatch";
+}
+
+}  // namespace
+
+std::uint32_t Folder::latest() const {
+  return std::max(points.empty() ? 0 : points.rbegin()->first,
+                  damaged.empty() ? 0 : damaged.rbegin()->first);
+}
+
+base::Result<std::vector<Manifest>> Folder::chain(std::uint32_t point) const {
+  std::vector<Manifest> found;
+  do {
+    if (const auto wrong = damaged.find(point); wrong != damaged.end()) {
+      return base::fail(base::ErrorCode::corruption, wrong->second);
+    }
+    const auto at = points.find(point);
+    if (at == points.end()) {
+      return found.empty()
+                 ? base::fail(base::ErrorCode::not_found,
+                              fmt::format("restore point {} does not exist", point))
+                 : base::fail(base::ErrorCode::corruption, point_path(point) + " is missing");
+    }
+    if (!found.empty() && (found.back().base_moment != at->second.moment ||
+                           found.back().cluster != at->second.cluster)) {
+      return base::fail(
+          base::ErrorCode::corruption,
+          fmt::format("{} is not the base of point {}", point_path(point), found.back().number));
+    }
+    found.push_back(at->second);
+    point = at->second.base;
+  } while (point != 0);
+  return found;
+}
+
+base::Result<Folder> read_folder(port::FileSystem& files) {
+  OSTRAKA_ASSIGN(const auto names, files.list("."));
+  Folder folder;
+  std::uint32_t begun = 0;
+  for (const std::string& name : names) {
+    const std::uint32_t point = point_named(name);
+    if (point == 0) {
+      continue;
+    }
+    const base::Result<bool> is_finished = was_finished(files, point);
+    if (!is_finished.has_value()) {
+      folder.damaged[point] = trouble_with(name, is_finished.error());
+    } else if (!*is_finished) {
+      begun = std::max(begun, point);
+    } else if (auto manifest = read_manifest(files, point, true); manifest.has_value()) {
+      folder.points[point] = *std::move(manifest);
+    } else {
+      folder.damaged[point] = manifest.error().context;
+    }
+  }
+  if (begun > folder.latest()) {
+    folder.begun = begun;
+    if (auto manifest = read_manifest(files, begun, false); manifest.has_value()) {
+      folder.unfinished = *std::move(manifest);
+    }
+  }
+  return folder;
+}
+
+std::vector<std::string> verify_files(port::FileSystem& files, const Manifest& point,
+                                      const std::function<void(std::uint64_t)>& on_read) {
+  std::vector<std::string> troubles;
+  for (const Part& part : point.parts) {
+    for (const RowsFile& file : part.files) {
+      const std::string path = rows_path(point.number, file.number);
+      base::Result<std::string> trouble = compare_file(files, path, file, on_read);
+      if (!trouble.has_value()) {
+        troubles.push_back(trouble_with(path, trouble.error()));
+      } else if (!trouble->empty()) {
+        troubles.push_back(*std::move(trouble));
+      }
+    }
+  }
+  return troubles;
+}
+
+}  // namespace ostraka::backup

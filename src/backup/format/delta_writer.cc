@@ -1,0 +1,71 @@
+#include "backup/format/delta_writer.h"
+
+#include "backup/format/file_names.h"
+
+#include <utility>
+
+namespace ostraka::backup {
+
+KindWriter::KindWriter(Writing& writing, codec::RowKind kind)
+    : writing_(writing),
+      kind_(kind),
+      part_(writing.point.parts[writing.point.unfinished->part]),
+      last_key_(writing.point.unfinished->last_keys[static_cast<std::size_t>(kind)]),
+      runs_(is_inherited(kind) ? runs_of(writing.chain, part_.keyspace.id, kind)
+                               : std::vector<Run>()),
+      before_(runs_, writing.blocks) {
+  before_.seek(last_key_ + '\0');
+}
+
+base::Status KindWriter::add(base::ByteView key, base::ByteView value) {
+  if (key <= last_key_ || key.size() + value.size() > kBlockBytesMax * 3 / 4) {
+    return base::fail(base::ErrorCode::malformed,
+                      "the cluster sent a row that is out of order or too large");
+  }
+  OSTRAKA_TRY(mark_gone_below(key));
+  last_key_ = key;
+  ++part_.rows;
+  bool is_same = false;
+  if (before_.valid() && before_.key() == key) {
+    is_same = before_.value() == value;
+    before_.next();
+  }
+  return is_same ? base::Status() : write({.key = key, .value = value});
+}
+
+base::Status KindWriter::mark_gone_below(base::ByteView key) {
+  for (; before_.valid() && (key.empty() || before_.key() < key); before_.next()) {
+    OSTRAKA_TRY(write({.key = before_.key(), .value = std::nullopt}));
+    OSTRAKA_TRY(writing_.keep_lease());
+  }
+  return before_.status();
+}
+
+base::Status KindWriter::write(const Row& row) {
+  if (file_ == nullptr) {
+    const std::uint32_t number = ++writing_.last_file;
+    OSTRAKA_ASSIGN(auto file, writing_.files.open(rows_path(writing_.point.number, number),
+                                                  port::OpenMode::create_new));
+    file_ = std::make_unique<RowsWriter>(std::move(file), RowsFile{.number = number, .kind = kind_},
+                                         writing_.point.moment);
+  }
+  OSTRAKA_TRY(file_->add(row));
+  // Twice: mostly a file ends where the point can go on, and leaves no small one behind it.
+  return file_->bytes_added() >= 2 * writing_.file_bytes ? end_file() : base::Status();
+}
+
+base::Status KindWriter::end_file() {
+  if (file_ != nullptr) {
+    OSTRAKA_ASSIGN(RowsFile file, file_->finish());
+    part_.files.push_back(std::move(file));
+    file_.reset();
+  }
+  return {};
+}
+
+base::Status KindWriter::finish() {
+  OSTRAKA_TRY(mark_gone_below({}));
+  return end_file();
+}
+
+}  // namespace ostraka::backup

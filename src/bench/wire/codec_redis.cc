@@ -1,0 +1,144 @@
+#include "bench/wire/codec.h"
+#include "bench/workload/command_pattern.h"
+#include "bench/stats/read_staleness.h"
+
+#include <algorithm>
+#include <charconv>
+#include <deque>
+
+namespace ostraka::bench::internal {
+namespace {
+
+constexpr std::size_t kLineMax = 64U << 10;
+constexpr std::int64_t kBulkMax = 512LL << 20;  // proto-max-bulk-len
+
+class RedisCodec final : public Codec {
+ public:
+  explicit RedisCodec(const LoadOptions& options) : tells_values_(options.measures_age) {
+    if (!options.user.empty()) {
+      greeting_ += "*3\r\n";
+      append_bulk(greeting_, "AUTH");
+      append_bulk(greeting_, options.user);
+      append_bulk(greeting_, options.password);
+      if_refused_.push_back({base::ErrorCode::permission_denied, "AUTH"});
+    } else if (!options.password.empty()) {
+      add_greeting("AUTH", options.password, {base::ErrorCode::permission_denied, "AUTH"});
+    }
+    if (options.database != 0) {
+      const std::string number = std::to_string(options.database);
+      add_greeting("SELECT", number, {base::ErrorCode::not_found, "database " + number});
+    }
+    if (options.stale_ms.has_value()) {
+      add_greeting("READONLY", options.reads_any ? "ANY" : std::to_string(*options.stale_ms),
+                   {base::ErrorCode::permission_denied, "READONLY"});
+    }
+  }
+  void greet(std::string& out) override { out += greeting_; }
+  bool is_ready() const override { return if_refused_.empty(); }
+  std::optional<base::Error> refusal() const override { return refusal_; }
+  void encode_read(std::uint32_t slot, base::ByteView key, std::string& out) override {
+    out += "*2\r\n$3\r\nGET\r\n";
+    append_bulk(out, key);
+    slots_.push_back(slot);
+  }
+  void encode_write(std::uint32_t slot, base::ByteView key, base::ByteView value,
+                    std::string& out) override {
+    out += "*3\r\n$3\r\nSET\r\n";
+    append_bulk(out, key);
+    append_bulk(out, value);
+    slots_.push_back(slot);
+  }
+  void expect_answer(std::uint32_t slot) override { slots_.push_back(slot); }
+
+  std::size_t parse(base::ByteView in, std::vector<Answer>& answers, std::string&) override {
+    std::size_t used = 0;
+    while (used < in.size()) {
+      const base::ByteView rest = in.substr(used);
+      const std::size_t line = rest.substr(0, kLineMax).find("\r\n");
+      if (line == base::ByteView::npos) {
+        return rest.size() < kLineMax ? used : SIZE_MAX;
+      }
+      if (line == 0) {
+        return SIZE_MAX;
+      }
+      std::size_t length = line + 2;
+      std::int64_t count = 0;
+      if (rest[0] == '$' || rest[0] == '*') {
+        const auto number = std::from_chars(rest.data() + 1, rest.data() + line, count);
+        if (number.ec != std::errc() || number.ptr != rest.data() + line || count > kBulkMax) {
+          return SIZE_MAX;
+        }
+      }
+      if (rest[0] == '$' && count >= 0) {
+        length += static_cast<std::size_t>(count) + 2;
+      }
+      if (rest.size() < length) {
+        break;
+      }
+      const bool is_element = elements_left_ > 0;
+      elements_left_ -= is_element ? 1 : 0;
+      elements_left_ += rest[0] == '*' ? std::max<std::int64_t>(count, 0) : 0;
+      const std::size_t answered = answers.size();
+      if (elements_left_ > kBulkMax ||
+          (elements_left_ == 0 && !take(is_element ? "*" : rest.substr(0, line), answers))) {
+        return SIZE_MAX;
+      }
+      if (tells_values_ && rest[0] == '$' && count > 0 && answers.size() > answered) {
+        answers.back().text =
+            rest.substr(line + 2, std::min(static_cast<std::size_t>(count), kStampBytes));
+      }
+      used += length;
+    }
+    return used;
+  }
+
+ private:
+  void add_greeting(base::ByteView command, base::ByteView argument, base::Error if_refused) {
+    greeting_ += "*2\r\n";
+    append_bulk(greeting_, command);
+    append_bulk(greeting_, argument);
+    if_refused_.push_back(std::move(if_refused));
+  }
+
+  // False: an answer that nobody asked for, or a greeting that was refused.
+  bool take(base::ByteView line, std::vector<Answer>& answers) {
+    if (!if_refused_.empty()) {
+      if (line[0] == '-') {
+        refusal_ = std::move(if_refused_.front());
+        refusal_->context += ": " + std::string(line.substr(1));
+        return false;
+      }
+      if_refused_.pop_front();
+      return true;
+    }
+    if (slots_.empty()) {
+      return false;
+    }
+    Answer answer;
+    answer.slot = slots_.front();
+    slots_.pop_front();
+    if (line[0] == '-') {
+      answer.kind = line.starts_with("-BUSY") ? AnswerKind::busy : AnswerKind::error;
+      answer.text = std::string(line);
+    } else if (line == "$-1" || line == "_" || line == "*0" || line == "*-1") {
+      answer.kind = AnswerKind::absent;
+    }
+    answers.push_back(std::move(answer));
+    return true;
+  }
+
+  bool tells_values_;
+  std::string greeting_;
+  std::deque<base::Error> if_refused_;  // of each greeting that has no answer yet
+  std::optional<base::Error> refusal_;
+  std::deque<std::uint32_t> slots_;
+  std::int64_t elements_left_ = 0;  // of the arrays that have begun
+};
+
+}  // namespace
+
+std::unique_ptr<Codec> make_redis_codec(const LoadOptions& options) {
+  return std::make_unique<RedisCodec>(options);
+}
+
+}  // namespace ostraka::bench::internal

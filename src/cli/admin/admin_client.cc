@@ -1,0 +1,260 @@
+#include "cli/admin/admin_client.h"
+
+#include "cli/commands.h"
+#include "cli/flags/password_flags.h"
+#include "console/printable.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+namespace ostraka::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+const base::Duration kAdminLimit = base::Duration::seconds(15);
+const client::EndpointFlag kHttpFlag{.example = "127.0.0.1:8379", .kind = "HTTP"};
+
+// One request to one node.
+class NodeRequest {
+ public:
+  NodeRequest(std::string address, client::HttpCall call)
+      : address_(std::move(address)), call_(std::move(call)) {}
+
+  Answer run() {
+    // A change may take its time, so it is asked first whether anybody is there.
+    const bool reads = call_.method == "GET";
+    if (!reads) {
+      if (const auto alive = get("/health"); !alive.has_value()) {
+        may_try_next_ = true;
+        return {.code = kExitUnreachable, .complaint = complaint(alive.error())};
+      }
+    }
+    const auto answer =
+        client::http_call(address_, call_, reads ? client::kSilenceMax : kAdminLimit);
+    if (answer.has_value()) {
+      Answer judged = judge(*answer);
+      may_try_next_ = reads && judged.code != kExitOk && judged.code != kExitFailed;
+      return judged;
+    }
+    const base::ErrorCode code = answer.error().code;
+    const bool unsent =
+        code == base::ErrorCode::connection_refused || code == base::ErrorCode::invalid_argument ||
+        code == base::ErrorCode::malformed || code == base::ErrorCode::unauthenticated;
+    may_try_next_ = unsent || reads;
+    // The node may be alive and waiting for a leader that is not.
+    const std::string quorum = code == base::ErrorCode::deadline_exceeded && call_.path != "/status"
+                                   ? lost_quorum()
+                                   : std::string();
+    return {
+        .code = may_try_next_ ? kExitUnreachable : kExitUnknown,
+        .complaint = quorum.empty() ? complaint(answer.error()) : "request timed out; " + quorum};
+  }
+
+  // After run(): it failed, and sending it to another node cannot apply a change twice.
+  [[nodiscard]] bool may_try_next() const { return may_try_next_; }
+
+ private:
+  [[nodiscard]] base::Result<client::HttpAnswer> get(const char* path) const {
+    return client::http_call(address_, {.path = path, .tls = call_.tls}, client::kSilenceMax);
+  }
+
+  [[nodiscard]] std::string complaint(const base::Error& error) const {
+    client::EndpointFlag flag = kHttpFlag;
+    flag.uses_tls = call_.tls != nullptr;
+    return client::complaint_about(address_, error, flag);
+  }
+
+  [[nodiscard]] Answer judge(const client::HttpAnswer& answer) const {
+    Json json = Json::parse(answer.body, nullptr, /*allow_exceptions=*/false);
+    if (!json.is_object()) {
+      return {.code = kExitFailed, .complaint = complaint({base::ErrorCode::malformed, {}})};
+    }
+    if (answer.status == 200) {
+      return {.code = kExitOk, .json = std::move(json)};
+    }
+    const std::string error = cell(json, "error");
+    std::string text = answer.status == 401 ? password_complaint(address_, !call_.password.empty(),
+                                                                 "--password-file")
+                                            : cell(json, "text");
+    const bool unknown =
+        error == "unknown_outcome" || error == "deadline_exceeded" || error == "connection_closed";
+    const bool unreachable =
+        error == "no_leader" || error == "no_quorum" || error == "connection_refused";
+    if (unknown || unreachable || error == "not_leader") {
+      const std::string quorum = lost_quorum();
+      text += quorum.empty() ? "" : "; " + quorum;
+    }
+    return {.code = unreachable ? kExitUnreachable
+                    : unknown   ? kExitUnknown
+                                : kExitFailed,
+            .json = std::move(json),
+            .complaint = std::move(text)};
+  }
+
+  // Empty unless the node says that it reaches no majority of the voters.
+  [[nodiscard]] std::string lost_quorum() const {
+    const auto answer = get("/status");
+    const Json status = Json::parse(answer.has_value() ? answer->body : "", nullptr,
+                                    /*allow_exceptions=*/false);
+    if (!status.is_object()) {
+      return {};
+    }
+    std::size_t voters = 0;
+    std::vector<std::string> absent;
+    for (const Json& node : status.value("nodes", Json::array())) {
+      if (cell(node, "voter") == "yes") {
+        ++voters;
+        if (cell(node, "reachable") != "yes") {
+          absent.push_back(cell(node, "name"));
+        }
+      }
+    }
+    if (absent.empty() || 2 * absent.size() < voters) {
+      return {};
+    }
+    return fmt::format(
+        "the cluster has no quorum: {} reaches only {} of {} voters. Start or reconnect {}; if "
+        "they are permanently lost, see 'ostraka recover --help'",
+        address_, voters - absent.size(), voters, fmt::join(absent, ", "));
+  }
+
+  std::string address_;
+  client::HttpCall call_;
+  bool may_try_next_ = false;
+};
+
+// Columns are named by their JSON field. Released fields keep their names, so a table shows the
+// standard term where the two differ.
+std::string_view heading_of(std::string_view field) {
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 8> kHeadings{{
+      {"answers", "reachable"},
+      {"copies", "replicas"},
+      {"doing", "activity"},
+      {"hands_off", "has_hints"},
+      {"leads", "leaders"},
+      {"led", "with_leader"},
+      {"place", "ring_state"},
+      {"processor_percent", "cpu_percent"},
+  }};
+  for (const auto& [name, heading] : kHeadings) {
+    if (name == field) {
+      return heading;
+    }
+  }
+  return field;
+}
+
+}  // namespace
+
+std::string password_complaint(const std::string& address, bool was_given, const char* flag) {
+  return fmt::format(
+      "{} {}: give the node's --requirepass password with {} (the HTTP port has no ACL users)",
+      address, was_given ? "rejected the password" : "requires a password", flag);
+}
+
+void AdminEndpoint::declare(CLI::App& app) {
+  app.add_option("--endpoint", address,
+                 "HTTP address or URL of any node, or a comma-separated list (default: "
+                 "OSTRAKA_ENDPOINT or 127.0.0.1:8379)")
+      ->envname("OSTRAKA_ENDPOINT");
+  add_user_flag(app, user);
+  add_password_flags(app, password);
+  tls.declare(app);
+  app.add_flag("--json", json, "Print JSON");
+}
+
+std::string to_body(const Json& body) {
+  return body.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+Json flat(Json rows) {
+  for (Json& row : rows) {
+    for (auto& [key, value] : row.items()) {
+      if (!value.is_structured()) {
+        continue;
+      }
+      std::string text;
+      for (const auto& [name, item] : value.items()) {
+        text += (text.empty() ? "" : ",") + (value.is_object() ? name + "=" : std::string()) +
+                (item.is_string() ? item.get<std::string>() : item.dump());
+      }
+      value = text.empty() ? Json() : Json(text);
+    }
+  }
+  return rows;
+}
+
+std::string cell(const Json& row, const char* key) {
+  const auto at = row.find(key);
+  if (at == row.end() || at->is_null()) {
+    return "-";
+  }
+  if (at->is_boolean()) {
+    return at->get<bool>() ? "yes" : "no";
+  }
+  return at->is_string() ? at->get<std::string>() : at->dump();
+}
+
+Answer ask_quietly(const AdminEndpoint& endpoint, client::HttpCall call) {
+  const auto listed =
+      client::parse_endpoints(endpoint.address, client::PortKind::http, "--endpoint");
+  if (!listed.has_value()) {
+    return {.code = kExitUsage, .complaint = listed.error().context};
+  }
+  Answer answer;
+  std::string complaints;
+  for (const client::ListedEndpoint& each : *listed) {
+    const auto credentials = endpoint.tls.load_for(each);
+    if (!credentials.has_value()) {
+      return {.code = kExitUsage, .complaint = credentials.error().context};
+    }
+    call.tls = credentials->get();
+    call.password = each.password.empty() ? endpoint.password : each.password;
+    NodeRequest request(each.address, call);
+    answer = request.run();
+    if (!request.may_try_next()) {
+      return answer;
+    }
+    complaints += (complaints.empty() ? "" : "; ") + answer.complaint;
+  }
+  answer.complaint = std::move(complaints);
+  return answer;
+}
+
+int ask(const AdminEndpoint& endpoint, client::HttpCall call, Json& out) {
+  Answer answer = ask_quietly(endpoint, std::move(call));
+  if (answer.code != kExitOk) {
+    complain(answer.complaint);
+  }
+  out = std::move(answer.json);
+  return answer.code;
+}
+
+void print_table(const Json& rows, const std::vector<const char*>& columns) {
+  std::vector<std::size_t> widths;
+  for (const char* column : columns) {
+    std::size_t width = heading_of(column).size();
+    for (const Json& row : rows) {
+      width = std::max(width, console::printable(cell(row, column)).size());
+    }
+    widths.push_back(width);
+  }
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    fmt::print("{:<{}}  ", heading_of(columns[i]), widths[i]);
+  }
+  fmt::print("\n");
+  for (const Json& row : rows) {
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+      fmt::print("{:<{}}  ", console::printable(cell(row, columns[i])), widths[i]);
+    }
+    fmt::print("\n");
+  }
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,273 @@
+#include "cli/admin/keyspace_alter.h"
+
+#include "cli/commands.h"
+#include "cli/admin/resharding.h"
+#include "cli/admin/keyspace_retention.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace ostraka::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+std::uint64_t number(const Json& json, const char* key) {
+  const auto at = json.find(key);
+  return at != json.end() && at->is_number_unsigned() ? at->get<std::uint64_t>() : 0;
+}
+
+// "256 MB" of what was given in such units, else "1.3 MB".
+std::string size_text(std::uint64_t bytes) {
+  constexpr std::uint64_t kMega = std::uint64_t{1} << 20;
+  return bytes % kMega == 0 ? fmt::format("{} MB", bytes / kMega)
+                            : fmt::format("{:.1f} MB", static_cast<double>(bytes) / kMega);
+}
+
+std::string list_text(const Json& list) {
+  std::string text;
+  for (const Json& item : list) {
+    text += (text.empty() ? "" : ", ") + (item.is_string() ? item.get<std::string>() : item.dump());
+  }
+  return text;
+}
+
+// Of a keyspace with last-writer-wins.
+void print_loss_window(const Json& window) {
+  const std::string unmeasured = list_text(window.value("unmeasured", Json::array()));
+  fmt::print(
+      "loss window: {} ms; a write can be overridden by a concurrent write made up to this much "
+      "earlier{}\n",
+      number(window, "ms"),
+      unmeasured.empty() ? "" : "; no recent clock measurement for: " + unmeasured);
+}
+
+void print_definition(const Json& keyspace) {
+  fmt::print("{}: {}, clients use SELECT {}\n", cell(keyspace, "name"), cell(keyspace, "partition"),
+             cell(keyspace, "database"));
+  if (keyspace.contains("move")) {
+    fmt::print("{}\n", move_text(keyspace));
+  }
+  if (cell(keyspace, "partition") != "ring") {
+    print_history(keyspace);
+    print_commit_wait(keyspace);
+  }
+  if (cell(keyspace, "partition") == "whole") {
+    return;
+  }
+  fmt::print("replication: {}\n", replication_cell(keyspace));
+  print_promises(keyspace);
+  if (keyspace.contains("loss_window")) {
+    print_loss_window(keyspace["loss_window"]);
+  }
+  const bool is_ring = cell(keyspace, "partition") == "ring";
+  const std::string spread = list_text(keyspace.value("spread", Json::array()));
+  const std::string leaders = cell(keyspace, "prefer_leader");
+  fmt::print("replicas per {}: {}{}{}\n", is_ring ? "key" : "shard", number(keyspace, "replicas"),
+             spread.empty() ? "" : ", spread by " + spread,
+             leaders.empty() || leaders == "-" ? "" : "; preferred leaders: " + leaders);
+  if (is_ring) {
+    return;
+  }
+  fmt::print("read policy after READONLY: {}\n", cell(keyspace, "reads"));
+  // Servers that do not report the field keep the order per key.
+  fmt::print("pipeline order: {}\n",
+             keyspace.contains("pipeline_order") ? cell(keyspace, "pipeline_order") : "per-key");
+  const std::uint64_t bytes = number(keyspace, "split_bytes");
+  const std::uint64_t operations = number(keyspace, "split_ops");
+  std::string limits = bytes == 0 ? "" : "size above " + size_text(bytes);
+  if (operations != 0) {
+    limits += fmt::format("{}load above {} operations per second", limits.empty() ? "" : " or ",
+                          operations);
+  }
+  fmt::print("automatic shard split: {}\n", limits.empty() ? "never" : limits);
+}
+
+void print_troubles(const Json& keyspace) {
+  std::string text;
+  for (const Json& shard : keyspace.value("shards", Json::array())) {
+    const Json troubles = shard.value("troubles", Json::array());
+    for (const Json& trouble : troubles) {
+      text += fmt::format("shard {}: {}\n", cell(shard, "id"),
+                          trouble.is_string() ? trouble.get<std::string>() : trouble.dump());
+    }
+  }
+  for (const Json& lack : keyspace.value("shortcomings", Json::array())) {
+    text += (lack.is_string() ? lack.get<std::string>() : lack.dump()) + "\n";
+  }
+  fmt::print("{}", text.empty() ? "no problems found\n" : text);
+}
+
+}  // namespace
+
+Json key_to_json(const std::string& key) {
+  const Json text = key;
+  const bool survives = Json::parse(to_body(text), nullptr, /*allow_exceptions=*/false) == text;
+  return survives ? text : Json(std::vector<std::uint8_t>(key.begin(), key.end()));
+}
+
+Json keys_to_json(const std::vector<std::string>& keys) {
+  Json list = Json::array();
+  for (const std::string& key : keys) {
+    list.push_back(key_to_json(key));
+  }
+  return list;
+}
+
+void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order) {
+  app.add_option("--pipeline-order", order,
+                 "connection: pipelined writes become visible in the order sent; per-key: only "
+                 "writes to the same key do, which is faster (default: connection)")
+      ->check(CLI::IsMember({"connection", "per-key"}));
+}
+
+void KeyspaceChanges::declare(CLI::App& keyspace) {
+  show_ = keyspace.add_subcommand("show",
+                                  "Show a keyspace's guarantees, shards, size, load and problems");
+  alter_ = keyspace.add_subcommand("alter", "Change a keyspace online");
+  for (CLI::App* each : {show_, alter_}) {
+    each->add_option("name,--name", name_,
+                     "Keyspace name, or the number of a database from 0 to 15")
+        ->required();
+    endpoint_.declare(*each);
+  }
+  show_->footer("Example: ostraka keyspace show sessions");
+  declare_alter();
+}
+
+void KeyspaceChanges::declare_alter() {
+  alter_->add_option("--replicas", replicas_, "Replication factor: 1, 3 or 5 with consensus");
+  alter_->add_option(
+      "--spread", spread_,
+      "Labels whose values must differ between replicas, such as zone,host; '' for none");
+  alter_->add_option("--prefer-leader", prefer_leader_,
+                     "Prefer leaders on nodes with this LABEL=VALUE; '' for no preference");
+  alter_
+      ->add_option("--split-bytes", split_bytes_,
+                   "Split a shard above this size, such as 256MB; 0 = never")
+      ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
+  alter_->add_option("--split-ops", split_ops_,
+                     "Split a shard above this many operations per second; 0 = never");
+  declare_history(*alter_, history_ms_);
+  declare_commit_wait(*alter_, commit_wait_ms_);
+  alter_->add_option("--read-policy,--reads", reads_, kReadsHelp);
+  declare_pipeline_order(*alter_, pipeline_order_);
+  CLI::Option* const partition = alter_->add_option(
+      "--partition", partition_,
+      "Reshard a database from 0 to 15: range or slots shards it, whole makes it unsharded again");
+  alter_
+      ->add_option("--as", new_name_, "Keyspace name of the sharded database (default: db0 … db15)")
+      ->needs(partition);
+  alter_->add_option("--shards", shards_,
+                     "Initial number of shards with --partition slots (default: two per node)");
+  alter_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
+      ->delimiter(',');
+  alter_->add_flag("--no-wait", no_wait_, "Start resharding and return without waiting")
+      ->needs(partition);
+  alter_->add_option("--db", database_,
+                     "The database number of an existing keyspace cannot be changed");
+  replication_.declare(*alter_, "");  // for the server to say why they stay
+  alter_->footer(
+      "Omitted settings are unchanged. Replicas are added and removed online, a few at a time.\n"
+      "Databases 0 to 15 share one history retention: ostraka keyspace alter 0 --history 1h\n"
+      "Resharding copies the database online; clients pause briefly at the cutover. To cancel\n"
+      "before the cutover, set --partition back to its previous value.\n"
+      "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n"
+      "Examples:\n"
+      "  ostraka keyspace alter sessions --replicas 5 --spread zone\n"
+      "  ostraka keyspace alter 0 --partition range\n"
+      "  ostraka keyspace alter 0 --partition whole");
+}
+
+int KeyspaceChanges::run() {
+  if (alter_->parsed()) {
+    return alter();
+  }
+  Json answer;
+  const int code =
+      ask(endpoint_,
+          {.method = "POST", .path = "/admin/keyspace/show", .body = to_body({{"name", name_}})},
+          answer);
+  if (code != kExitOk) {
+    return code;
+  }
+  if (endpoint_.json) {
+    fmt::print("{}\n", answer.dump());
+    return code;
+  }
+  if (cell(answer, "partition") == "whole") {
+    fmt::print("{}\n", database_line(answer));
+    print_history(answer);
+    return code;
+  }
+  print_definition(answer);
+  const Json shards = answer.value("shards", Json::array());
+  if (cell(answer, "partition") == "ring") {
+    fmt::print("\n");
+    print_table(answer.value("ring", Json::object()).value("nodes", Json::array()),
+                {"node", "place", "weight", "gossip", "answers", "hands_off"});
+    fmt::print("\n");
+    print_troubles(answer);
+    return code;
+  }
+  fmt::print("{} {}, {}, {} operations per second\n\n", shards.size(),
+             shards.size() == 1 ? "shard" : "shards", size_text(number(answer, "bytes")),
+             number(answer, "operations"));
+  if (!shards.empty() && shards.front().contains("backups")) {
+    print_table(flat(shards),
+                {"id", "range", "leader", "backups", "copies", "operations", "bytes"});
+  } else {
+    print_table(flat(shards), {"id", "range", "leader", "copies", "operations", "bytes"});
+  }
+  fmt::print("\n");
+  print_troubles(answer);
+  return code;
+}
+
+int KeyspaceChanges::alter() {
+  Json body{{"name", name_}};
+  const auto put = [&body](const char* key, const auto& given) {
+    if (given.has_value()) {
+      body[key] = *given;
+    }
+  };
+  replication_.add_to(body);
+  put("replicas", replicas_);
+  put("prefer_leader", prefer_leader_);
+  put("split_bytes", split_bytes_);
+  put("split_ops", split_ops_);
+  put("history_ms", history_ms_);
+  put("commit_wait_ms", commit_wait_ms_);
+  put("reads", reads_);
+  put("pipeline_order", pipeline_order_);
+  put("partition", partition_);
+  put("database", database_);
+  put("new_name", new_name_);
+  put("shards", shards_);
+  if (!split_at_.empty()) {
+    body["split_at"] = keys_to_json(split_at_);
+  }
+  if (spread_.has_value()) {
+    body["spread"] =
+        spread_->empty() ? std::vector<std::string>() : CLI::detail::split(*spread_, ',');
+  }
+  if (partition_.has_value()) {
+    return move_database(endpoint_, body, !no_wait_);
+  }
+  Json answer;
+  const int code =
+      ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/alter", .body = to_body(body)},
+          answer);
+  if (code == kExitOk && endpoint_.json) {
+    fmt::print("{}\n", answer.dump());
+  } else if (code == kExitOk) {
+    print_definition(answer);
+    for (const Json& lack : answer.value("shortcomings", Json::array())) {
+      fmt::print("{}\n", lack.is_string() ? lack.get<std::string>() : lack.dump());
+    }
+  }
+  return code;
+}
+
+}  // namespace ostraka::cli

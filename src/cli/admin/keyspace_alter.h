@@ -1,0 +1,60 @@
+// `keyspace show` and `keyspace alter`: one keyspace with all that there is to say of it, and what
+// may change while it is there.
+#pragma once
+
+#include "cli/admin/admin_client.h"
+#include "cli/admin/replication_flags.h"
+
+#include <CLI/CLI.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::cli {
+
+inline constexpr const char* kReadsHelp =
+    "Policy that selects the replica for reads after READONLY: near (the local replica, otherwise "
+    "the leader), round-robin, weighted, random, least-connections, weighted-least-connections, "
+    "source, latency";
+
+// A JSON string if the key is UTF-8, else the list of its bytes: a string would lose them.
+[[nodiscard]] nlohmann::ordered_json key_to_json(const std::string& key);
+[[nodiscard]] nlohmann::ordered_json keys_to_json(const std::vector<std::string>& keys);
+
+void declare_pipeline_order(CLI::App& app, std::optional<std::string>& order);
+
+class KeyspaceChanges {
+ public:
+  void declare(CLI::App& keyspace);
+  [[nodiscard]] bool parsed() const { return show_->parsed() || alter_->parsed(); }
+  [[nodiscard]] int run();
+
+ private:
+  void declare_alter();
+  int alter();
+
+  AdminEndpoint endpoint_;
+  std::string name_;
+  std::optional<std::uint32_t> replicas_;
+  std::optional<std::string> spread_;
+  std::optional<std::string> prefer_leader_;
+  std::optional<std::uint64_t> split_bytes_;
+  std::optional<std::uint64_t> split_ops_;
+  std::optional<std::uint64_t> history_ms_;
+  std::optional<std::uint64_t> commit_wait_ms_;
+  std::optional<std::string> reads_;
+  std::optional<std::string> pipeline_order_;
+  std::optional<std::string> partition_;
+  std::optional<std::string> new_name_;
+  std::optional<std::uint32_t> shards_;
+  std::vector<std::string> split_at_;
+  ReplicationFlags replication_;
+  bool no_wait_ = false;
+  std::optional<std::uint32_t> database_;
+  CLI::App* show_ = nullptr;
+  CLI::App* alter_ = nullptr;
+};
+
+}  // namespace ostraka::cli

@@ -1,0 +1,361 @@
+// keyspace, shard: keyspaces that are cut into shards; over HTTP to any node.
+#include "cli/commands.h"
+#include "cli/admin/admin_client.h"
+#include "cli/admin/keyspace_alter.h"
+#include "cli/admin/keyspace_retention.h"
+#include "cli/admin/replication_flags.h"
+#include "cli/admin/shard_moves.h"
+#include "cli/admin/shard_recover.h"
+#include "cli/admin/shard_verify.h"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <functional>
+#include <iostream>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr const char* kExitCodes =
+    "Exit codes: 0 success, 1 rejected, 3 no server or leader, 4 outcome unknown.\n";
+
+int show_list(const AdminEndpoint& endpoint, const char* what,
+              const std::vector<const char*>& columns,
+              const std::function<bool(const Json&)>& is_shown = {}) {
+  Json answer;
+  if (const int code = ask(endpoint, {.path = std::string("/admin/") + what}, answer);
+      code != kExitOk) {
+    return code;
+  }
+  Json rows = Json::array();
+  for (const Json& row : answer.value(what, Json::array())) {
+    if (!is_shown || is_shown(row)) {
+      rows.push_back(row);
+      if (!endpoint.json && row.contains("failure") && row.value("doing", "").empty()) {
+        rows.back()["doing"] = row["failure"];
+      }
+      if (!endpoint.json && row.contains("history_ms")) {
+        rows.back()["history"] = history_cell(row);
+        rows.back()["replication"] = replication_cell(row);
+      }
+    }
+  }
+  if (endpoint.json) {
+    fmt::print("{}\n", Json{{what, rows}}.dump());
+  } else {
+    print_table(flat(std::move(rows)), columns);
+  }
+  return kExitOk;
+}
+
+class KeyspaceCommand final : public Command {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("keyspace", "Manage keyspaces");
+    app->require_subcommand(1);
+    list_ = app->add_subcommand("list", "List keyspaces");
+    create_ = app->add_subcommand("create",
+                                  "Create a keyspace; clients SELECT it by its database number");
+    drop_ = app->add_subcommand("drop", "Delete a keyspace and all of its data");
+    for (CLI::App* each : {list_, create_, drop_}) {
+      endpoint_.declare(*each);
+    }
+    for (CLI::App* each : {create_, drop_}) {
+      each->add_option("name,--name", name_, "Keyspace name")->required();
+    }
+    declare_create();
+    changes_.declare(*app);
+    drop_->add_flag("--yes", sure_, "Skip the confirmation prompt");
+    list_->footer("Example: ostraka keyspace list --endpoint 127.0.0.1:8401");
+    drop_->footer("Example: ostraka keyspace drop sessions");
+    app->footer(std::string(kExitCodes) +
+                "Examples:\n"
+                "  ostraka keyspace create sessions --db 18 --partition slots\n"
+                "  ostraka keyspace create orders --db 17 --partition range --split-at g,n,t\n"
+                "  ostraka keyspace list\n  ostraka keyspace show sessions\n"
+                "  ostraka keyspace alter sessions --replicas 5\n  ostraka keyspace drop sessions");
+    return app;
+  }
+
+  int run() override {
+    if (list_->parsed()) {
+      return show_list(endpoint_, "keyspaces",
+                       {"name", "database", "partition", "replication", "replicas", "shards", "led",
+                        "operations", "spread", "prefer_leader", "moving", "history"});
+    }
+    if (changes_.parsed()) {
+      return changes_.run();
+    }
+    return create_->parsed() ? create() : drop();
+  }
+
+ private:
+  void declare_create() {
+    create_->add_option("--db", database_, "Database number for SELECT, 16 to 65535")->required();
+    create_
+        ->add_option("--partition", partition_,
+                     "slots: 16,384 CRC16 hash slots with {tags}, as in Redis Cluster; range: "
+                     "ordered key ranges (default: slots)")
+        ->check(CLI::IsMember({"slots", "range"}));
+    create_->add_option("--replicas", replicas_,
+                        "Replication factor: 1, 3 or 5 with consensus, otherwise up to 5 (default: "
+                        "3, or 2 with primary-backup)");
+    create_->add_option("--shards", shards_,
+                        "Initial number of shards with --partition slots (default: two per node)");
+    create_->add_option("--split-at", split_at_, "Initial split keys with --partition range")
+        ->delimiter(',');
+    create_
+        ->add_option(
+            "--spread", spread_,
+            "Labels whose values must differ between replicas, in addition to host (default: zone)")
+        ->delimiter(',');
+    create_
+        ->add_option("--split-bytes", split_bytes_,
+                     "Split a shard above this size; 0 = never (default: 256MB)")
+        ->transform(CLI::AsSizeValue(/*kb_is_1000=*/false));
+    create_->add_option(
+        "--split-ops", split_ops_,
+        "Split a shard above this many operations per second; 0 = never (default: 5000)");
+    create_->add_option("--prefer-leader", prefer_leader_,
+                        "Prefer leaders on nodes with this LABEL=VALUE");
+    create_->add_option("--read-policy,--reads", reads_, kReadsHelp);
+    declare_history(*create_, history_ms_);
+    declare_commit_wait(*create_, commit_wait_ms_);
+    declare_pipeline_order(*create_, pipeline_order_);
+    replication_.declare(*create_, "Replication");
+    create_->footer(
+        "'ostraka keyspace show' prints the guarantees of the chosen replication.\n"
+        "Examples:\n"
+        "  ostraka keyspace create sessions --db 18\n"
+        "  ostraka keyspace create audit --db 21 --replication primary-backup --mode availability\n"
+        "  ostraka keyspace create carts --db 23 --replication leaderless \\\n"
+        "    --read-quorum 2 --write-quorum 2");
+  }
+
+  [[nodiscard]] Json definition() const {
+    Json body{{"name", name_}, {"database", database_}};
+    replication_.add_to(body);
+    if (!partition_.empty()) {
+      body["partition"] = partition_;
+    }
+    if (replicas_.has_value()) {
+      body["replicas"] = *replicas_;
+    }
+    if (shards_.has_value()) {
+      body["shards"] = *shards_;
+    }
+    if (split_bytes_.has_value()) {
+      body["split_bytes"] = *split_bytes_;
+    }
+    if (split_ops_.has_value()) {
+      body["split_ops"] = *split_ops_;
+    }
+    if (history_ms_.value_or(0) != 0) {
+      body["history_ms"] = history_ms_.value_or(0);
+    }
+    if (commit_wait_ms_.value_or(0) != 0) {
+      body["commit_wait_ms"] = commit_wait_ms_.value_or(0);
+    }
+    if (!split_at_.empty()) {
+      body["split_at"] = keys_to_json(split_at_);
+    }
+    if (!spread_.empty()) {
+      body["spread"] = spread_;
+    }
+    if (!prefer_leader_.empty()) {
+      body["prefer_leader"] = prefer_leader_;
+    }
+    if (pipeline_order_.has_value()) {
+      body["pipeline_order"] = *pipeline_order_;
+    }
+    if (!reads_.empty()) {
+      body["reads"] = reads_;
+    }
+    return body;
+  }
+
+  int create() {
+    const Json body = definition();
+    Json answer;
+    const int code =
+        ask(endpoint_, {.method = "POST", .path = "/admin/keyspace/create", .body = to_body(body)},
+            answer);
+    if (code == kExitOk && endpoint_.json) {
+      fmt::print("{}\n", answer.dump());
+    } else if (code == kExitOk && cell(answer, "partition") == "ring") {
+      fmt::print("{}: hash ring, replicas per key: {}; clients use SELECT {}\n", name_,
+                 cell(answer, "replicas"), database_);
+    } else if (code == kExitOk) {
+      const std::string shards = cell(answer, "shards");
+      const std::string copies = cell(answer, "replicas");
+      fmt::print("{}: {} {} with {} {}{}; clients use SELECT {}\n", name_, shards,
+                 shards == "1" ? "shard" : "shards", copies, copies == "1" ? "replica" : "replicas",
+                 shards == "1" ? "" : " each", database_);
+      if (body.contains("history_ms")) {
+        print_history(answer);
+      }
+      print_commit_wait(body);
+    }
+    return code;
+  }
+
+  int drop() {
+    if (!sure_) {
+      fmt::print("All data of keyspace '{}' will be deleted. Type its name to continue: ", name_);
+      std::fflush(stdout);
+      std::string typed;
+      if (!std::getline(std::cin, typed) || typed != name_) {
+        complain("nothing was changed");
+        return kExitFailed;
+      }
+    }
+    Json answer;
+    const int code =
+        ask(endpoint_,
+            {.method = "POST", .path = "/admin/keyspace/drop", .body = to_body({{"name", name_}})},
+            answer);
+    if (code == kExitOk) {
+      fmt::print("{}\n", endpoint_.json ? answer.dump() : "dropped " + name_);
+    }
+    return code;
+  }
+
+  AdminEndpoint endpoint_;
+  std::string name_;
+  std::uint32_t database_ = 0;
+  std::string partition_;
+  std::optional<std::uint32_t> replicas_;
+  std::optional<std::uint32_t> shards_;
+  std::vector<std::string> split_at_;
+  std::optional<std::uint64_t> split_bytes_;
+  std::optional<std::uint64_t> split_ops_;
+  std::optional<std::uint64_t> history_ms_;
+  std::optional<std::uint64_t> commit_wait_ms_;
+  std::vector<std::string> spread_;
+  std::string prefer_leader_;
+  std::string reads_;
+  std::optional<std::string> pipeline_order_;
+  ReplicationFlags replication_;
+  bool sure_ = false;
+  KeyspaceChanges changes_;
+  CLI::App* list_ = nullptr;
+  CLI::App* create_ = nullptr;
+  CLI::App* drop_ = nullptr;
+};
+
+class ShardCommand final : public Command {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("shard", "Manage shards");
+    app->require_subcommand(1);
+    list_ = app->add_subcommand("list", "List shards with their key range, leader and replicas");
+    list_->add_option("--keyspace", keyspace_, "List only the shards of this keyspace");
+    list_->add_option("--node", node_, "List only the shards with a replica on this node");
+    list_->footer("Example: ostraka shard list --keyspace sessions");
+    split_ = app->add_subcommand("split", "Split a shard online");
+    split_->add_option("shard,--shard", shard_, "Shard ID")->required();
+    split_->add_option(
+        "--at", at_,
+        "First key or slot of the new shard (default: the point that halves the load)");
+    split_->footer("Examples:\n  ostraka shard split 7\n  ostraka shard split 7 --at orders:m");
+    merge_ = app->add_subcommand("merge", "Merge a shard with its right neighbour");
+    merge_->add_option("shard,--shard", shard_, "Shard ID")->required();
+    merge_->footer("Example: ostraka shard merge 7; 'ostraka shard list' shows the progress");
+    for (CLI::App* each : {list_, split_, merge_}) {
+      endpoint_.declare(*each);
+    }
+    moves_.declare(*app);
+    recover_.declare(*app);
+    verify_.declare(*app);
+    app->footer(
+        std::string(kExitCodes) +
+        "Examples:\n  ostraka shard list\n  ostraka shard split 7\n"
+        "  ostraka shard move 7 --from n1 --to n4\n  ostraka shard transfer 7 --to n2\n"
+        "  ostraka shard unpin 7\n  ostraka shard recover --dry-run\n  ostraka shard verify");
+    return app;
+  }
+  int run() override {
+    if (list_->parsed()) {
+      return show_list(endpoint_, "shards",
+                       {"id", "keyspace", "range", "epoch", "leader", "copies", "operations",
+                        "bytes", "hot_key", "pinned", "doing"},
+                       [this](const Json& row) { return is_asked_for(row); });
+    }
+    if (moves_.parsed()) {
+      return moves_.run();
+    }
+    if (recover_.parsed()) {
+      return recover_.run();
+    }
+    if (verify_.parsed()) {
+      return verify_.run();
+    }
+    if (merge_->parsed()) {
+      return merge();
+    }
+    Json body{{"shard", shard_}};
+    if (!at_.empty()) {
+      body["at"] = key_to_json(at_);
+    }
+    Json answer;
+    const int code = ask(
+        endpoint_, {.method = "POST", .path = "/admin/shard/split", .body = to_body(body)}, answer);
+    if (code == kExitOk) {
+      fmt::print("{}\n", endpoint_.json ? answer.dump()
+                                        : "splitting; the new shard is " + cell(answer, "new"));
+    }
+    return code;
+  }
+
+ private:
+  [[nodiscard]] bool is_asked_for(const Json& shard) const {
+    const Json copies = shard.value("copies", Json::array());
+    return (keyspace_.empty() || cell(shard, "keyspace") == keyspace_) &&
+           (node_.empty() || std::find(copies.begin(), copies.end(), Json(node_)) != copies.end());
+  }
+
+  int merge() {
+    Json answer;
+    const int code = ask(
+        endpoint_,
+        {.method = "POST", .path = "/admin/shard/merge", .body = to_body(Json{{"shard", shard_}})},
+        answer);
+    if (code == kExitOk) {
+      fmt::print("{}\n", endpoint_.json ? answer.dump()
+                                        : "merging with shard " + cell(answer, "merged") +
+                                              " as soon as their replicas are on the same nodes");
+    }
+    return code;
+  }
+
+  AdminEndpoint endpoint_;
+  std::string keyspace_;
+  std::string node_;
+  std::uint64_t shard_ = 0;
+  std::string at_;
+  ShardMoves moves_;
+  ShardRecover recover_;
+  ShardVerify verify_;
+  CLI::App* list_ = nullptr;
+  CLI::App* split_ = nullptr;
+  CLI::App* merge_ = nullptr;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> make_keyspace_command() { return std::make_unique<KeyspaceCommand>(); }
+std::unique_ptr<Command> make_shard_command() { return std::make_unique<ShardCommand>(); }
+
+}  // namespace ostraka::cli

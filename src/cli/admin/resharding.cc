@@ -1,0 +1,115 @@
+#include "cli/admin/resharding.h"
+
+#include "cli/commands.h"
+
+#include <fmt/format.h>
+
+#include <chrono>
+#include <cstdio>
+#include <thread>
+
+namespace ostraka::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr std::chrono::milliseconds kMoveLook{100};
+// Without an answer. An election takes some of them.
+constexpr int kMoveLooksInVain = 300;
+
+constexpr const char* kCutChanges =
+    "Clients keep running and pause briefly at the cutover. After the cutover:\n"
+    "  cross-shard commands run as transactions and are slower;\n"
+    "  pipelined commands keep their order only if they share a key;\n"
+    "  SWAPDB with this database copies its keys, and is rejected if there are many;\n"
+    "  `redis-cli --rdb` is rejected (use `ostraka export`).\n";
+constexpr const char* kWholeChanges =
+    "Clients keep running and pause briefly at the cutover. Every node needs space for the whole "
+    "database.\n";
+constexpr const char* kSwitchChanges =
+    "At the cutover, WATCH and interactive transactions fail once, client-side caches are "
+    "invalidated,\n"
+    "and SCAN restarts if either layout is sharded by slots. Resharding continues if you stop this "
+    "command.\n";
+
+Answer look_at(const AdminEndpoint& endpoint, const std::string& name) {
+  return ask_quietly(
+      endpoint,
+      {.method = "POST", .path = "/admin/keyspace/show", .body = to_body({{"name", name}})});
+}
+
+int follow_move(const AdminEndpoint& endpoint, Json keyspace, const std::string& wanted) {
+  const std::string number = cell(keyspace, "database");
+  std::string shown;
+  for (int vain = 0; keyspace.contains("move");) {
+    if (std::string text = move_text(keyspace); text != shown && !endpoint.json) {
+      fmt::print("{}\n", text);
+      std::fflush(stdout);
+      shown = std::move(text);
+    }
+    std::this_thread::sleep_for(kMoveLook);
+    Answer answer = look_at(endpoint, number);
+    // Another keyspace may have the number for its name.
+    if (answer.code == kExitOk && cell(answer.json, "database") != number) {
+      answer = look_at(endpoint, cell(keyspace, "name"));
+    }
+    vain = answer.code == kExitOk ? 0 : vain + 1;
+    if (vain == 0) {
+      keyspace = std::move(answer.json);
+    } else if (vain > kMoveLooksInVain || answer.code == kExitFailed) {
+      complain(fmt::format("{}; resharding continues: see 'ostraka keyspace show {}'",
+                           answer.complaint, number));
+      return kExitUnknown;
+    }
+  }
+  fmt::print("{}\n", endpoint.json ? keyspace.dump() : database_line(keyspace));
+  if (cell(keyspace, "partition") != wanted) {
+    complain("the resharding was cancelled by another request");
+    return kExitFailed;
+  }
+  return kExitOk;
+}
+
+}  // namespace
+
+std::string move_text(const Json& keyspace) {
+  const Json move = keyspace.value("move", Json());
+  if (!move.is_object()) {
+    return {};
+  }
+  constexpr double kMega = 1 << 20;
+  return fmt::format("database {} to {}: {}, {} keys, {:.1f} MB", cell(keyspace, "database"),
+                     cell(move, "to"), cell(move, "step"), cell(move, "keys"),
+                     move.value("bytes", 0.0) / kMega);
+}
+
+std::string database_line(const Json& keyspace) {
+  return cell(keyspace, "partition") == "whole"
+             ? fmt::format("database {} is unsharded: every node has a replica",
+                           cell(keyspace, "database"))
+             : fmt::format("database {} is sharded by {} as keyspace '{}'",
+                           cell(keyspace, "database"), cell(keyspace, "partition"),
+                           cell(keyspace, "name"));
+}
+
+int move_database(const AdminEndpoint& endpoint, const Json& order, bool waits) {
+  const std::string wanted = cell(order, "partition");
+  Json keyspace;
+  const int code =
+      ask(endpoint, {.method = "POST", .path = "/admin/keyspace/alter", .body = to_body(order)},
+          keyspace);
+  if (code != kExitOk) {
+    return code;
+  }
+  const bool moves = keyspace.contains("move");
+  if (moves && !endpoint.json && cell(keyspace["move"], "step") == "copying") {
+    fmt::print("{}{}", wanted == "whole" ? kWholeChanges : kCutChanges, kSwitchChanges);
+  }
+  if (waits || !moves) {
+    return follow_move(endpoint, std::move(keyspace), wanted);
+  }
+  fmt::print("{}\n", endpoint.json ? keyspace.dump() : move_text(keyspace));
+  return kExitOk;
+}
+
+}  // namespace ostraka::cli

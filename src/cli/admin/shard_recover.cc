@@ -1,0 +1,171 @@
+#include "cli/admin/shard_recover.h"
+
+#include "cli/commands.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <cstdio>
+#include <ctime>
+#include <iostream>
+#include <string>
+#include <thread>
+#include <utility>
+
+namespace ostraka::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+constexpr auto kLeaderLook = std::chrono::milliseconds(250);
+constexpr int kLeaderLooksMax = 120;
+
+std::string time_text(const Json& copy) {
+  const std::time_t seconds = copy.value("written_ms", std::int64_t{0}) / 1000;
+  std::tm parts{};
+  std::array<char, 32> text{};
+  const std::size_t length = seconds == 0 || ::gmtime_r(&seconds, &parts) == nullptr
+                                 ? 0
+                                 : std::strftime(text.data(), text.size(), "%F %T UTC", &parts);
+  return length == 0 ? "never" : std::string(text.data(), length);
+}
+
+std::string missing_text(const Json& shard) {
+  std::string text;
+  for (const Json& node : shard.value("missing", Json::array())) {
+    const std::string state =
+        node.value("silent_seconds", Json()).is_null()
+            ? "no longer a member"
+            : fmt::format("unreachable for {} s", cell(node, "silent_seconds"));
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", cell(node, "node"), state);
+  }
+  return text;
+}
+
+// False: nothing is left of it.
+bool print_lost(const Json& shard) {
+  fmt::print("shard {} ({} {}): unavailable without {}\n", cell(shard, "id"),
+             cell(shard, "keyspace"), cell(shard, "range"), missing_text(shard));
+  const Json copies = shard.value("copies", Json::array());
+  if (copies.empty()) {
+    fmt::print(
+        "  no replica is left: start one of these nodes (after 'ostraka recover': with 'ostraka "
+        "recover --contribute' and --join), or drop the keyspace\n");
+    return false;
+  }
+  for (std::size_t i = 0; i < copies.size(); ++i) {
+    fmt::print("  {} replica on {}: last log index {}, known committed index {}; last write {}\n",
+               i == 0 ? "recover from the" : "discard the", cell(copies[i], "node"),
+               cell(copies[i], "last"), cell(copies[i], "applied"), time_text(copies[i]));
+  }
+  fmt::print("  Writes that the missing nodes acknowledged without {} will be lost.\n",
+             cell(copies.front(), "node"));
+  return true;
+}
+
+}  // namespace
+
+void ShardRecover::declare(CLI::App& shard) {
+  app_ = shard.add_subcommand(
+      "recover", "Recover shards that have permanently lost their quorum (may lose data)");
+  app_->add_option("shards,--shard", shards_, "Shard IDs (default: all shards without a quorum)");
+  app_->add_flag("--yes", sure_, "Skip the confirmation prompt");
+  app_->add_flag("--dry-run", dry_run_, "Only report what may be lost");
+  app_->add_flag("--force", force_, "Proceed even if a missing node was seen recently");
+  endpoint_.declare(*app_);
+  app_->footer(
+      "Use this command after the permanent loss of several nodes, or of a primary without "
+      "in-sync\n"
+      "backups. Each shard restarts from its most up-to-date surviving replica and is "
+      "re-replicated.\n"
+      "Old replicas that return are deleted.\n"
+      "If the disks of the missing nodes are intact, start those nodes instead: no data is lost.\n"
+      "Exit codes: 0 success, 1 rejected or cancelled, 3 no server or leader, 4 outcome unknown.\n"
+      "Examples:\n"
+      "  ostraka shard recover --dry-run\n"
+      "  ostraka shard recover 7 12");
+}
+
+int ShardRecover::run() {
+  Json body{{"shards", shards_}, {"force", force_}};
+  const auto ask_about = [this, &body](Json& answer) {
+    return ask(endpoint_, {.method = "POST", .path = "/admin/shard/recover", .body = to_body(body)},
+               answer);
+  };
+  Json answer;
+  if (const int code = ask_about(answer); code != kExitOk) {
+    return code;
+  }
+  const Json lost = answer.value("lost", Json::array());
+  if (endpoint_.json && (dry_run_ || lost.empty())) {
+    fmt::print("{}\n", answer.dump());
+    return kExitOk;
+  }
+  if (lost.empty()) {
+    fmt::print("every shard has a quorum of its replicas, or its primary or a backup\n");
+    return kExitOk;
+  }
+  std::size_t possible = 0;
+  if (!endpoint_.json || !sure_) {
+    for (const Json& shard : lost) {
+      possible += print_lost(shard) ? 1 : 0;
+    }
+  } else {
+    possible = lost.size();
+  }
+  if (dry_run_ || possible == 0) {
+    return dry_run_ ? kExitOk : kExitFailed;
+  }
+  if (!sure_) {
+    fmt::print(
+        "{} {} will be recovered from these replicas. This cannot be undone. Type 'yes' to "
+        "continue: ",
+        possible, possible == 1 ? "shard" : "shards");
+    std::fflush(stdout);
+    std::string typed;
+    if (!std::getline(std::cin, typed) || typed != "yes") {
+      complain("nothing was changed");
+      return kExitFailed;
+    }
+  }
+  // Those that were shown, not what may have been lost since.
+  body["shards"] = Json::array();
+  for (const Json& shard : lost) {
+    body["shards"].push_back(shard["id"]);
+  }
+  body["recover"] = true;
+  if (const int code = ask_about(answer); code != kExitOk) {
+    return code;
+  }
+  return await_leaders(answer.value("recovering", Json::array()));
+}
+
+int ShardRecover::await_leaders(const Json& begun) {
+  for (int i = 0; i < kLeaderLooksMax; ++i) {
+    const Answer shards = ask_quietly(endpoint_, {.path = "/admin/shards"});
+    const Json rows = shards.json.is_object() ? shards.json.value("shards", Json::array()) : Json();
+    const bool served = std::ranges::all_of(begun, [&rows](const Json& each) {
+      return std::ranges::any_of(rows, [&each](const Json& row) {
+        return cell(row, "id") == cell(each, "successor") && cell(row, "leader") != "-";
+      });
+    });
+    if (served) {
+      if (endpoint_.json) {
+        fmt::print("{}\n", Json{{"recovered", begun}}.dump());
+        return kExitOk;
+      }
+      for (const Json& each : begun) {
+        fmt::print("shard {} was recovered from {} as shard {}\n", cell(each, "id"),
+                   cell(each, "node"), cell(each, "successor"));
+      }
+      return kExitOk;
+    }
+    std::this_thread::sleep_for(kLeaderLook);
+  }
+  complain("some recovered shards are not available yet; see 'ostraka shard list'");
+  return kExitUnknown;
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,30 @@
+// `shard recover`: shards that lost the majority of their copies go on from what is left.
+#pragma once
+
+#include "cli/admin/admin_client.h"
+
+#include <CLI/CLI.hpp>
+
+#include <cstdint>
+#include <vector>
+
+namespace ostraka::cli {
+
+class ShardRecover {
+ public:
+  void declare(CLI::App& shard);
+  [[nodiscard]] bool parsed() const { return app_->parsed(); }
+  [[nodiscard]] int run();
+
+ private:
+  int await_leaders(const nlohmann::ordered_json& begun);
+
+  AdminEndpoint endpoint_;
+  std::vector<std::uint64_t> shards_;
+  bool sure_ = false;
+  bool force_ = false;
+  bool dry_run_ = false;
+  CLI::App* app_ = nullptr;
+};
+
+}  // namespace ostraka::cli

@@ -1,0 +1,182 @@
+#include "cli/backup/backup_client.h"
+
+#include <fmt/format.h>
+
+#include <string_view>
+#include <thread>
+#include <utility>
+
+namespace ostraka::cli {
+namespace {
+
+const base::Duration kBackupAnswerMax = base::Duration::seconds(10);
+constexpr std::chrono::milliseconds kBackupPause{100};
+
+// `busy`: it passes.
+base::Error error_in(const std::string& reply) {
+  // It may last for hours.
+  if (const std::size_t at = reply.find(text_of(base::ErrorCode::clocks_differ));
+      at != std::string::npos) {
+    return {base::ErrorCode::clocks_differ, reply.substr(at)};
+  }
+  if (client::is_passing(reply) || reply.starts_with("TOOSTALE") ||
+      reply.starts_with("ERR DB index")) {
+    return {base::ErrorCode::busy, reply};
+  }
+  if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::past_is_gone)))) {
+    return {base::ErrorCode::past_is_gone,
+            "the cluster no longer retains the versions at the snapshot timestamp"};
+  }
+  if (reply.starts_with(fmt::format("ERR {}", text_of(base::ErrorCode::not_found)))) {
+    return {base::ErrorCode::not_found, "a keyspace was created or dropped during the backup"};
+  }
+  return {base::ErrorCode::invalid_argument,
+          client::is_unknown_command(reply)
+              ? "this server is not an Ostraka release that supports backups"
+              : reply};
+}
+
+}  // namespace
+
+BackupClient::BackupClient(client::RedisServer server, Options options, console::Progress& progress)
+    : server_(std::move(server)), options_(options), progress_(progress) {}
+
+base::Result<client::Reply> BackupClient::call_once(const std::vector<std::string>& words,
+                                                    std::uint32_t database) {
+  if (!client_.has_value()) {
+    OSTRAKA_ASSIGN(client_, server_.connect(kBackupAnswerMax));
+    database_ = 0;
+  }
+  if (database != database_) {
+    OSTRAKA_ASSIGN(client::Reply selected, client_->call({"SELECT", std::to_string(database)}));
+    if (selected.is_error()) {
+      return selected;
+    }
+    database_ = database;
+  }
+  const std::vector<std::string_view> views(words.begin(), words.end());
+  return client_->call(views);
+}
+
+base::Result<client::Reply> BackupClient::call(const std::vector<std::string>& words,
+                                               std::uint32_t database) {
+  for (const auto since = std::chrono::steady_clock::now();;) {
+    base::Result<client::Reply> reply = call_once(words, database);
+    if (!reply.has_value()) {
+      client_.reset();
+      if (reply.error().code == base::ErrorCode::unauthenticated) {
+        return reply;
+      }
+      OSTRAKA_TRY(wait(since, reply.error().to_string()));
+    } else if (!reply->is_error()) {
+      return reply;
+    } else if (base::Error error = error_in(reply->text); error.code != base::ErrorCode::busy) {
+      return std::unexpected(std::move(error));
+    } else {
+      OSTRAKA_TRY(wait(since, error.context));
+    }
+  }
+}
+
+base::Status BackupClient::wait(std::chrono::steady_clock::time_point since,
+                                const std::string& problem) {
+  if (std::chrono::steady_clock::now() - since >= options_.patience) {
+    return base::fail(base::ErrorCode::connection_refused,
+                      fmt::format("{} was unavailable for {} s: {}", server_.address,
+                                  options_.patience.count(), problem));
+  }
+  if (progress_.is_due()) {
+    progress_.show("waiting for the cluster: " + problem);
+  }
+  std::this_thread::sleep_for(kBackupPause);
+  return {};
+}
+
+base::Result<std::string> BackupClient::identity() {
+  OSTRAKA_ASSIGN(client::Reply reply, call({kBackupCommand, "IDENTITY"}));
+  return std::move(reply.text);
+}
+
+base::Result<std::uint64_t> BackupClient::home_history_ms() {
+  OSTRAKA_ASSIGN(const client::Reply reply, call({kBackupCommand, "HISTORY"}));
+  return static_cast<std::uint64_t>(reply.integer);
+}
+
+base::Result<std::vector<model::KeyspaceRecord>> BackupClient::keyspaces(codec::Moment moment) {
+  OSTRAKA_ASSIGN(const client::Reply reply,
+                 call({kBackupCommand, "KEYSPACES", std::to_string(moment)}));
+  std::vector<model::KeyspaceRecord> records;
+  for (const client::Reply& item : reply.items) {
+    OSTRAKA_ASSIGN(records.emplace_back(), backup::decode_keyspace(item.text));
+  }
+  return records;
+}
+
+base::Result<std::vector<codec::FixedMoment>> BackupClient::hold(
+    std::vector<std::string> words, std::span<const backup::Hold> holds) {
+  for (const backup::Hold& each : holds) {
+    words.push_back(std::to_string(each.keyspace.value()));
+    words.push_back(std::to_string(each.from));
+  }
+  OSTRAKA_ASSIGN(const client::Reply reply, call(words));
+  if (reply.items.size() != 2 * holds.size()) {
+    return base::fail(base::ErrorCode::malformed, fmt::format("malformed reply to {}", words[1]));
+  }
+  std::vector<codec::FixedMoment> fixed;
+  for (std::size_t i = 0; i < reply.items.size(); i += 2) {
+    fixed.push_back({.moment = reply.items[i].integer, .since = reply.items[i + 1].integer});
+  }
+  return fixed;
+}
+
+base::Result<std::vector<codec::FixedMoment>> BackupClient::fix(
+    std::span<const backup::Hold> holds) {
+  // Until it is renewed, which follows at once. This one cannot be given back.
+  constexpr std::int64_t kFixedLeaseMs = 15'000;
+  const char* const question = options_.takes_any_clocks ? "FORCE" : "FIX";
+  return hold({kBackupCommand, question, std::to_string(kFixedLeaseMs)}, holds);
+}
+
+base::Result<std::vector<codec::FixedMoment>> BackupClient::renew(
+    codec::Moment moment, std::span<const backup::Hold> holds) {
+  return hold({kBackupCommand, "RENEW", std::to_string(moment), std::to_string(options_.lease_ms)},
+              holds);
+}
+
+void BackupClient::let_go(codec::Moment moment, std::span<const backup::Hold> holds) {
+  static_cast<void>(hold({kBackupCommand, "RENEW", std::to_string(moment), "0"}, holds));
+}
+
+base::Result<std::string> BackupClient::rows(const backup::Part& part, codec::Moment moment,
+                                             const backup::Place& place) {
+  OSTRAKA_ASSIGN(
+      client::Reply reply,
+      call({kBackupCommand, "ROWS", std::to_string(part.keyspace.id.value()),
+            std::to_string(moment), std::to_string(part.since), place.position, place.cursor}));
+  return std::move(reply.text);
+}
+
+base::Result<std::string> BackupClient::gather(const backup::Part& part,
+                                               const backup::Place& place) {
+  std::vector<std::string> words{kBackupCommand, "GATHER", std::to_string(part.keyspace.id.value()),
+                                 place.position, place.cursor};
+  if (options_.skips_absent) {
+    words.emplace_back("SKIP");
+  }
+  base::Result<client::Reply> reply = call(words);
+  if (reply.has_value()) {
+    return std::move(reply->text);
+  }
+  // The node has served all the time, and said who did not.
+  const std::string lead = fmt::format("NOQUORUM {}: ", text_of(base::ErrorCode::no_quorum));
+  const std::string& problem = reply.error().context;
+  if (const std::size_t at = problem.find(lead); at != std::string::npos) {
+    return base::fail(
+        base::ErrorCode::no_quorum,
+        fmt::format("{} is leaderless, so any replica may hold its latest writes; {}",
+                    backup::name_of(part.keyspace), problem.substr(at + lead.size())));
+  }
+  return std::unexpected(reply.error());
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,185 @@
+#include "cli/backup/backup_report.h"
+
+#include "cli/commands.h"
+#include "cli/admin/admin_client.h"
+#include "console/progress.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <set>
+
+namespace ostraka::cli {
+namespace {
+
+nlohmann::ordered_json point_as_json(const backup::Folder& folder, const backup::Manifest& point) {
+  using Json = nlohmann::ordered_json;
+  Json parts = Json::array();
+  for (const backup::Part& part : point.parts) {
+    const bool is_home = part.keyspace.id == backup::kHome;
+    parts.push_back({{"keyspace", is_home ? Json() : Json(part.keyspace.name)},
+                     {"database", is_home ? Json() : Json(part.keyspace.database)},
+                     {"since_ms", part.since / codec::kMomentsPerMs}});
+    if (backup::is_leaderless(part.keyspace)) {
+      parts.back()["since_ms"] = nullptr;
+      parts.back()["absent"] = part.absent;
+    }
+  }
+  const auto chain = folder.chain(point.number);
+  return {{"point", point.number},
+          {"time", backup::text_of_moment(point.moment)},
+          {"time_ms", point.moment / codec::kMomentsPerMs},
+          {"stands_on", point.base == 0 ? Json() : Json(point.base)},
+          {"bytes", point.bytes()},
+          {"parts", std::move(parts)},
+          {"trouble", chain.has_value() ? Json() : Json(chain.error().context)}};
+}
+
+void print_point(const backup::Folder& folder, const backup::Manifest& point) {
+  fmt::print("{}\n", describe_point(point));
+  if (const auto chain = folder.chain(point.number); !chain.has_value()) {
+    fmt::print("  cannot be restored: {}\n", chain.error().context);
+    return;
+  }
+  for (const backup::Part& part : point.parts) {
+    if (!part.absent.empty()) {
+      fmt::print("  {}\n", backup::warning_about(part));
+      continue;
+    }
+    fmt::print("  {}{}\n", backup::name_of(part.keyspace),
+               part.since == point.moment
+                   ? ""
+                   : fmt::format(": --at {} or later", backup::text_of_moment(part.since)));
+  }
+}
+
+std::set<std::uint32_t> finished_numbers(const backup::Folder& folder) {
+  std::set<std::uint32_t> numbers;
+  for (const auto& each : folder.points) {
+    numbers.insert(each.first);
+  }
+  for (const auto& each : folder.damaged) {
+    numbers.insert(each.first);
+  }
+  return numbers;
+}
+
+void print_begun(const backup::Folder& folder) {
+  if (folder.begun.has_value()) {
+    fmt::print("point {} is incomplete: 'ostraka backup create' is running, or will resume it\n",
+               *folder.begun);
+  }
+}
+
+}  // namespace
+
+std::string backup_size_text(std::uint64_t bytes) {
+  if (bytes < 1024) {
+    return fmt::format("{} bytes", bytes);
+  }
+  const double kb = static_cast<double>(bytes) / 1024;
+  return kb < 1024 ? fmt::format("{:.1f} KB", kb) : fmt::format("{:.1f} MB", kb / 1024);
+}
+
+std::string describe_point(const backup::Manifest& point) {
+  return fmt::format(
+      "point {} at {}: {}, {}", point.number, backup::text_of_moment(point.moment),
+      point.base == 0 ? "full" : fmt::format("incremental since point {}", point.base),
+      backup_size_text(point.bytes()));
+}
+
+void warn_of_absent(const backup::Part& part) {
+  if (!part.absent.empty()) {
+    complain("warning: " + backup::warning_about(part));
+  }
+}
+
+int list_backups(const backup::Folder& folder, bool as_json) {
+  using Json = nlohmann::ordered_json;
+  Json points = Json::array();
+  for (const std::uint32_t number : finished_numbers(folder)) {
+    const auto point = folder.points.find(number);
+    const bool is_read = point != folder.points.end();
+    if (as_json) {
+      points.push_back(is_read ? point_as_json(folder, point->second)
+                               : Json{{"point", number}, {"trouble", folder.damaged.at(number)}});
+    } else if (is_read) {
+      print_point(folder, point->second);
+    } else {
+      fmt::print("point {}\n  cannot be restored: {}\n", number, folder.damaged.at(number));
+    }
+  }
+  if (as_json) {
+    fmt::print("{}\n", to_body({{"points", std::move(points)},
+                                {"unfinished", folder.begun ? Json(*folder.begun) : Json()}}));
+    return kExitOk;
+  }
+  print_begun(folder);
+  if (folder.latest() == 0) {
+    fmt::print("there is no completed backup\n");
+  }
+  return kExitOk;
+}
+
+std::vector<std::vector<std::string>> verify_points(port::FileSystem& files,
+                                                    std::span<const backup::Manifest> points) {
+  std::uint64_t all = 0;
+  for (const backup::Manifest& point : points) {
+    all += point.bytes();
+  }
+  console::Progress progress;
+  std::uint64_t done = 0;
+  std::vector<std::vector<std::string>> troubles;
+  for (const backup::Manifest& point : points) {
+    troubles.push_back(backup::verify_files(files, point, [&](std::uint64_t bytes) {
+      done += bytes;
+      if (progress.is_due()) {
+        progress.show(
+            fmt::format("{} of {} verified", backup_size_text(done), backup_size_text(all)));
+      }
+    }));
+  }
+  return troubles;
+}
+
+int verify_backups(port::FileSystem& files, const backup::Folder& folder, std::uint32_t point) {
+  std::set<std::uint32_t> numbers = finished_numbers(folder);
+  if (numbers.empty() || (point != 0 && !numbers.contains(point))) {
+    complain(point == 0 ? "the directory has no completed backup"
+                        : fmt::format("restore point {} does not exist", point));
+    return point == 0 ? kExitFailed : kExitUsage;
+  }
+  std::vector<backup::Manifest> points;
+  if (point != 0) {
+    points = folder.chain(point).value_or(points);
+    numbers = {point};
+  } else {
+    for (const auto& each : folder.points) {
+      points.push_back(each.second);
+    }
+  }
+  const auto troubles = verify_points(files, points);
+  std::set<std::uint32_t> broken;
+  for (std::size_t i = 0; i < points.size(); ++i) {
+    for (const std::string& trouble : troubles[i]) {
+      fmt::print("{}\n", trouble);
+      broken.insert(points[i].number);
+    }
+  }
+  bool is_all_whole = true;
+  for (const std::uint32_t number : numbers) {
+    const auto chain = folder.chain(number);
+    std::string trouble = chain.has_value() ? "" : chain.error().context;
+    for (std::size_t i = 0; chain.has_value() && i < chain->size(); ++i) {
+      if (broken.contains((*chain)[i].number)) {
+        trouble = fmt::format("it depends on the files of point {}", (*chain)[i].number);
+      }
+    }
+    is_all_whole = is_all_whole && trouble.empty();
+    fmt::print("point {} is {}\n", number, trouble.empty() ? "intact" : "damaged: " + trouble);
+  }
+  print_begun(folder);
+  return is_all_whole ? kExitOk : kExitFailed;
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,429 @@
+#include "cli/backup/restore.h"
+
+#include "backup/part_engine.h"
+#include "base/hash.h"
+#include "cli/commands.h"
+#include "cli/backup/backup_report.h"
+#include "cli/backup/restore_keyspaces.h"
+#include "codec/leaderless/backup_rows.h"
+#include "codec/cluster/position.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/server_info.h"
+#include "gateway/resp/script/stored_code.h"
+#include "kv/dump.h"
+#include "migrate/load/key_loader.h"
+#include "migrate/load/rejections.h"
+#include "migrate/load/value_assembler.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace ostraka::cli {
+namespace {
+
+// Between two notes of how far it has come; a key counts for some more than it has.
+constexpr std::uint64_t kBytesBetweenNotes = std::uint64_t{8} << 20;
+constexpr std::uint64_t kBytesOfAnyKey = 400;
+
+struct OpenPart {
+  std::unique_ptr<port::Engine> engine;
+  std::unique_ptr<kv::Dump> dump;
+};
+
+base::Result<model::Directory> directory_in(kv::Dump& home) {
+  model::Directory directory;
+  OSTRAKA_ASSIGN(const auto keyspaces, home.strings(model::kDirectoryKeyspace, "k"));
+  for (const std::string& record : keyspaces) {
+    OSTRAKA_ASSIGN(directory.keyspaces.emplace_back(), backup::decode_keyspace(record));
+  }
+  OSTRAKA_ASSIGN(const auto shards, home.strings(model::kDirectoryKeyspace, "s"));
+  for (const std::string& record : shards) {
+    OSTRAKA_ASSIGN(directory.shards.emplace_back(), backup::decode_shard(record));
+  }
+  return directory;
+}
+
+class Restore {
+ public:
+  Restore(port::FileSystem& files, BackupClient& client, console::Progress& progress,
+          const RestoreOptions& options)
+      : files_(files), client_(client), progress_(progress), options_(options) {}
+
+  base::Status choose(const backup::Folder& folder) {
+    OSTRAKA_ASSIGN(const std::uint32_t number, backup::choose_point(folder, options_.wish));
+    OSTRAKA_ASSIGN(chain_, folder.chain(number));
+    moment_ = backup::moment_of(point(), options_.wish);
+    OSTRAKA_ASSIGN(home_, open(std::nullopt, backup::home_moment_of(point(), options_.wish)));
+    OSTRAKA_ASSIGN(const model::Directory directory, directory_in(*home_.dump));
+    OSTRAKA_ASSIGN(plan_, backup::plan_restore(point(), directory, options_.wish));
+    std::string what = fmt::format("{} {} {}", point().cluster, point().moment, moment_);
+    for (const backup::Restored& restored : plan_) {
+      what += fmt::format(" {}", restored.database);
+    }
+    name_ = fmt::format("{:016x} ", base::hash64(what));
+    return {};
+  }
+
+  base::Status check_addresses() { return keyspaces_.check(plan_, home_history_ms()); }
+
+  // Empty, or where this very restore was broken off.
+  base::Status check_target() {
+    OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+    std::set<std::uint32_t> databases;
+    for (std::uint32_t database = 0; database < backup::kHomeDatabases; ++database) {
+      databases.insert(database);
+    }
+    for (const model::KeyspaceRecord& keyspace : there) {
+      databases.insert(keyspace.database);
+    }
+    OSTRAKA_ASSIGN(const client::Reply note, client_.call({kBackupCommand, "RESTORING"}));
+    has_note_ = !note.text.empty();
+    const bool goes_on = read_note(note.text);
+    for (const std::uint32_t database : databases) {
+      if (!options_.wish.is_for_all() &&
+          std::ranges::find(plan_, database, &backup::Restored::database) == plan_.end()) {
+        continue;
+      }
+      OSTRAKA_ASSIGN(const bool is_used, has_keys(database));
+      if (!is_used) {
+        continue;
+      }
+      if (!goes_on || database > done_.first) {  // the note stands in front of its first key
+        return base::fail(
+            base::ErrorCode::already_exists,
+            fmt::format(
+                "the cluster is not empty: database {} has keys{}", database,
+                note.text.empty() ? "" : ", possibly from a different interrupted restore"));
+      }
+      with_keys_.insert(database);
+    }
+    return {};
+  }
+
+  // What is not needed may be damaged.
+  base::Status verify() {
+    std::set<model::KeyspaceId> needed;
+    for (const backup::Restored& restored : plan_) {
+      needed.insert(restored.keyspace.has_value() ? restored.keyspace->id : backup::kHome);
+    }
+    if (options_.wish.is_for_all()) {
+      needed.insert(backup::kHome);
+    }
+    std::vector<backup::Manifest> points = chain_;
+    for (backup::Manifest& each : points) {
+      std::erase_if(each.parts,
+                    [&](const auto& part) { return !needed.contains(part.keyspace.id); });
+      for (backup::Part& part : each.parts) {
+        std::erase_if(part.files, [&](const backup::RowsFile& file) {
+          return each.number != point().number && !backup::is_inherited(file.kind);
+        });
+      }
+    }
+    std::vector<std::string> all;
+    for (const std::vector<std::string>& troubles : verify_points(files_, points)) {
+      all.insert(all.end(), troubles.begin(), troubles.end());
+    }
+    return all.empty()
+               ? base::Status()
+               : base::fail(base::ErrorCode::corruption, fmt::to_string(fmt::join(all, "; ")));
+  }
+
+  base::Status write() {
+    if (!with_keys_.empty()) {
+      complain("resuming the interrupted restore");
+    }
+    // `status` shows the note. This one names no position, so it lets no later run skip a key.
+    if (!has_note_) {
+      OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", "starting"}));
+    }
+    // All keyspaces first: one that the cluster refuses must not be found after hours of loading.
+    for (const backup::Restored& restored : plan_) {
+      OSTRAKA_TRY(keyspaces_.make(restored));
+    }
+    for (const backup::Restored& restored : plan_) {
+      OSTRAKA_TRY(load(restored));
+    }
+    if (options_.wish.is_for_all()) {
+      OSTRAKA_TRY(load_code());
+    }
+    OSTRAKA_TRY(keyspaces_.set_history_and_waits(plan_, home_history_ms()));
+    if (refusals_.count() > 0) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("the cluster rejected {} writes", refusals_.count()));
+    }
+    OSTRAKA_TRY(client_.call({kBackupCommand, "RESTORING", ""}));
+    progress_.end();
+    fmt::print("restored point {} as of {}: {} keys, already expired: {}, function libraries: {}\n",
+               point().number, backup::text_of_moment(moment_), keys_ - expired_, expired_,
+               libraries_);
+    return {};
+  }
+
+ private:
+  // Of one database.
+  struct Loading {
+    std::uint32_t database = 0;
+    std::uint64_t keys = 0;
+    std::uint64_t unnoted = kBytesBetweenNotes;
+  };
+
+  [[nodiscard]] const backup::Manifest& point() const { return chain_.front(); }
+  // Databases that were not chosen may be in use, and share it.
+  [[nodiscard]] std::uint64_t home_history_ms() const {
+    return options_.wish.is_for_all() ? point().parts.front().keyspace.history_ms : 0;
+  }
+
+  base::Result<OpenPart> open(const std::optional<model::KeyspaceRecord>& keyspace,
+                              codec::Moment moment) {
+    std::optional<model::ShardBounds> all;
+    if (keyspace.has_value()) {
+      all.emplace();
+      all->keyspace = keyspace->id;
+      all->partition = keyspace->partition;
+    }
+    OpenPart part{.engine = backup::open_part(files_, chain_, all ? all->keyspace : backup::kHome),
+                  .dump = nullptr};
+    OSTRAKA_ASSIGN(part.dump, kv::Dump::of_rows(*part.engine, all, moment));
+    return part;
+  }
+
+  // The note: the name of the restore, a database, and how many of its keys are written; so are all
+  // of the databases in front of it.
+  bool read_note(std::string_view note) {
+    if (!note.starts_with(name_)) {
+      return false;
+    }
+    note.remove_prefix(name_.size());
+    const std::size_t blank = note.find(' ');
+    done_ = {codec::parse_resp_unsigned(note.substr(0, blank)).value_or(0),
+             codec::parse_resp_unsigned(note.substr(blank + 1)).value_or(0)};
+    return true;
+  }
+
+  // What was refused has to be tried again by the next run.
+  base::Status write_note(std::uint32_t database, std::uint64_t keys) {
+    OSTRAKA_TRY(loader_.finish());
+    if (refusals_.count() == 0) {
+      OSTRAKA_TRY(client_.call(
+          {kBackupCommand, "RESTORING", fmt::format("{}{} {}", name_, database, keys)}));
+    }
+    return {};
+  }
+
+  base::Result<bool> has_keys(std::uint32_t database) {
+    OSTRAKA_ASSIGN(const auto there, keyspaces_.find(database));
+    if (!there.has_value() || !backup::is_leaderless(*there)) {
+      OSTRAKA_ASSIGN(const client::Reply key, client_.call({"RANDOMKEY"}, database));
+      return key.kind != client::Reply::Kind::nil;
+    }
+    std::string cursor = "0";
+    do {
+      OSTRAKA_ASSIGN(const client::Reply page, client_.call({"SCAN", cursor}, database));
+      if (page.items.size() != 2 || !page.items[1].items.empty()) {
+        return true;
+      }
+      cursor = page.items[0].text;
+    } while (cursor != "0");
+    return false;
+  }
+
+  base::Status load(const backup::Restored& restored) {
+    Loading loading{.database = restored.database};
+    // Reading the files, and the databases in front of it, may have taken long.
+    OSTRAKA_ASSIGN(const bool is_used, has_keys(loading.database));
+    if (is_used && !with_keys_.contains(loading.database)) {
+      return base::fail(
+          base::ErrorCode::already_exists,
+          fmt::format("database {} received keys during the restore", loading.database));
+    }
+    const backup::Part* const part =
+        restored.keyspace.has_value() ? point().find(restored.keyspace->id) : nullptr;
+    OSTRAKA_TRY(part != nullptr && backup::is_leaderless(part->keyspace)
+                    ? load_gathered(*part, loading)
+                    : load_rows(restored, loading));
+    keys_ += loading.keys;
+    return loader_.finish();
+  }
+
+  // Counts the next key. False: it need not be written.
+  base::Result<bool> is_due(Loading& loading, std::optional<std::int64_t> expires_ms,
+                            std::size_t bytes) {
+    const Reached before(loading.database, loading.keys++);
+    const bool goes_on = with_keys_.contains(loading.database);
+    const bool has_expired = expires_ms.has_value() && *expires_ms <= client::now_ms();
+    expired_ += has_expired ? 1 : 0;
+    // The run before may have left a part of one that has expired, with no deadline yet.
+    if (goes_on ? before < done_ : has_expired) {
+      return false;
+    }
+    if (loading.unnoted >= kBytesBetweenNotes) {
+      OSTRAKA_TRY(write_note(loading.database, before.second));
+      loading.unnoted = 0;
+    }
+    loading.unnoted += kBytesOfAnyKey + bytes;
+    return true;
+  }
+
+  void show(const Loading& loading) {
+    if (progress_.is_due()) {
+      progress_.show(fmt::format("database {}: {} keys, {} in total", loading.database,
+                                 loading.keys, keys_ + loading.keys));
+    }
+  }
+
+  base::Status load_rows(const backup::Restored& restored, Loading& loading) {
+    OpenPart own;
+    if (restored.keyspace.has_value()) {
+      OSTRAKA_ASSIGN(own, open(restored.keyspace, moment_));
+    }
+    migrate::WholeKeys whole(options_.spool, [&](const rdb::Piece& key) -> base::Status {
+      OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, key.expires_ms, key.value.size()));
+      return is_wanted ? loader_.add(key) : base::Status();
+    });
+    kv::Dump& dump = own.dump != nullptr ? *own.dump : *home_.dump;
+    const model::KeyspaceId id =
+        restored.keyspace ? restored.keyspace->id : gateway::resp::keyspace_of(loading.database);
+    for (bool has_more = true; has_more;) {
+      OSTRAKA_ASSIGN(has_more, dump.write_more(id, loading.database, whole));
+      show(loading);
+    }
+    return whole.end_key();
+  }
+
+  // As new writes: the records that were read would lose to tombstones of keys that were removed
+  // since.
+  base::Status load_gathered(const backup::Part& part, Loading& loading) {
+    progress_.end();
+    warn_of_absent(part);
+    OSTRAKA_ASSIGN(const auto there, keyspaces_.find(loading.database));
+    const bool keeps_siblings = there.has_value() && backup::is_leaderless(*there) &&
+                                there->replication.conflicts == model::ConflictRule::siblings;
+    std::uint64_t thinned = 0;
+    const auto engine = backup::open_part(files_, chain_, part.keyspace.id);
+    const auto rows = engine->iterate({.family = port::Family::data, .lower = {}, .upper = {}});
+    for (rows->seek_first(); rows->valid(); rows->next()) {
+      std::optional<codec::GatheredKey> key = codec::decode_gathered_key(rows->value());
+      if (!key.has_value() || rows->key().size() < codec::kRingHashBytes) {
+        return base::fail(base::ErrorCode::format_unknown,
+                          backup::name_of(part.keyspace) + " requires a newer release");
+      }
+      if (!keeps_siblings && key->values.size() > 1) {
+        key->values.erase(key->values.begin(), key->values.end() - 1);
+        ++thinned;
+      }
+      const auto expires = key->deadline_ms == 0 ? std::nullopt : std::optional(key->deadline_ms);
+      OSTRAKA_ASSIGN(const bool is_wanted, is_due(loading, expires, rows->value().size()));
+      if (is_wanted) {
+        OSTRAKA_TRY(loader_.add(loading.database,
+                                codec::key_at(model::Partition::ring, rows->key()), *key));
+      }
+      show(loading);
+    }
+    if (thinned > 0) {
+      progress_.end();
+      complain(
+          fmt::format("warning: database {} does not keep siblings in this cluster; keys reduced "
+                      "to the value that GET returned: {}",
+                      loading.database, thinned));
+    }
+    return rows->status();
+  }
+
+  base::Status load_code() {
+    OSTRAKA_ASSIGN(const auto libraries, gateway::resp::libraries_in(*home_.dump));
+    for (const std::string& code : libraries) {
+      OSTRAKA_TRY(client_.call({"FUNCTION", "LOAD", "REPLACE", code}));
+    }
+    libraries_ = libraries.size();
+    OSTRAKA_ASSIGN(const auto scripts, gateway::resp::scripts_in(*home_.dump));
+    for (const std::string& code : scripts) {
+      OSTRAKA_TRY(client_.call({"SCRIPT", "LOAD", code}));
+    }
+    return {};
+  }
+
+  using Reached = std::pair<std::uint64_t, std::uint64_t>;  // a database, and keys of it
+
+  port::FileSystem& files_;
+  BackupClient& client_;
+  console::Progress& progress_;
+  const RestoreOptions& options_;
+  RestoredKeyspaces keyspaces_{client_, options_.http};
+  migrate::Refusals refusals_{progress_};
+  migrate::KeyLoader loader_{
+      client_.server(), nullptr,
+      [this](const std::string& key, const std::string& reason) { refusals_.add(key, reason); },
+      [this](const std::string& problem) {
+        if (progress_.is_due()) {
+          progress_.show("waiting for the cluster: " + problem);
+        }
+      }};
+  std::vector<backup::Manifest> chain_;
+  codec::Moment moment_ = 0;
+  OpenPart home_;
+  std::vector<backup::Restored> plan_;
+  std::string name_;
+  // By an earlier run. A database that has no keys was emptied since.
+  Reached done_;
+  bool has_note_ = false;
+  std::set<std::uint32_t> with_keys_;
+  std::uint64_t keys_ = 0;
+  std::uint64_t expired_ = 0;
+  std::size_t libraries_ = 0;
+};
+
+int refuse_restore(const base::Error& error, int code_of_wrong_input) {
+  if (error.code == base::ErrorCode::corruption) {
+    complain(
+        fmt::format("{}; nothing was written. Run 'ostraka backup verify' to find an intact "
+                    "restore point, and select it with --point",
+                    error.context));
+    return kExitFailed;
+  }
+  complain(error.context);
+  if (error.code == base::ErrorCode::connection_refused || error.code == base::ErrorCode::busy) {
+    return kExitUnreachable;
+  }
+  return error.code == base::ErrorCode::invalid_argument || error.code == base::ErrorCode::not_found
+             ? code_of_wrong_input
+             : kExitFailed;
+}
+
+}  // namespace
+
+int restore_backup(port::FileSystem& files, const backup::Folder& folder, BackupClient& client,
+                   console::Progress& progress, const RestoreOptions& options) {
+  Restore restore(files, client, progress, options);
+  const auto refuse = [&progress](const base::Status& status, int code_of_wrong_input) {
+    progress.end();
+    return refuse_restore(status.error(), code_of_wrong_input);
+  };
+  if (const base::Status chosen = restore.choose(folder); !chosen.has_value()) {
+    return refuse(chosen, kExitUsage);
+  }
+  if (const base::Status empty = restore.check_target(); !empty.has_value()) {
+    return refuse(empty, kExitFailed);
+  }
+  if (const base::Status reached = restore.check_addresses(); !reached.has_value()) {
+    return refuse(reached, kExitUsage);
+  }
+  if (const base::Status whole = restore.verify(); !whole.has_value()) {
+    return refuse(whole, kExitFailed);
+  }
+  const base::Status written = restore.write();
+  if (written.has_value()) {
+    return kExitOk;
+  }
+  progress.end();
+  complain(fmt::format("{}; the restore is incomplete: run the same command to resume it",
+                       written.error().context));
+  return written.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
+                                                                     : kExitFailed;
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,309 @@
+#include "cli/backup/restore_keyspaces.h"
+
+#include "cli/admin/admin_client.h"
+#include "client/http_client.h"
+#include "model/replication_descriptor.h"
+#include "model/replication_names.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <vector>
+
+namespace ostraka::cli {
+namespace {
+
+const base::Duration kKeyspaceAnswerMax = base::Duration::seconds(15);
+// By the numbers of model::ReadSpread.
+constexpr std::array<const char*, 8> kReadsNames = {"near",
+                                                    "round-robin",
+                                                    "weighted",
+                                                    "random",
+                                                    "least-connections",
+                                                    "weighted-least-connections",
+                                                    "source",
+                                                    "latency"};
+// More come by themselves where the data needs them.
+constexpr std::size_t kRestoredShardsMax = 256;
+
+void add_shard_fields(const backup::Restored& restored, nlohmann::ordered_json& body) {
+  const model::KeyspaceRecord& keyspace = *restored.keyspace;
+  const bool is_range = keyspace.partition == model::Partition::range;
+  body["partition"] = is_range ? "range" : "slots";
+  body["prefer_leader"] = keyspace.prefer_leader;
+  body["split_bytes"] = keyspace.split_bytes;
+  body["split_ops"] = keyspace.split_ops;
+  body["reads"] = kReadsNames.at(static_cast<std::size_t>(keyspace.reads));
+  body["pipeline_order"] = model::pipeline_order_name(keyspace);
+  if (is_range) {
+    body["split_at"] = restored.cuts;
+  } else {
+    body["shards"] = std::clamp<std::size_t>(restored.shards, 1, kRestoredShardsMax);
+  }
+}
+
+nlohmann::ordered_json definition_of(const backup::Restored& restored) {
+  const model::KeyspaceRecord& keyspace = *restored.keyspace;
+  nlohmann::ordered_json body{{"name", std::to_string(keyspace.database)},
+                              {"replicas", keyspace.replicas},
+                              {"spread", keyspace.spread}};
+  if (model::descriptor_of(keyspace.replication).has_shards) {
+    add_shard_fields(restored, body);
+  }
+  if (keyspace.replication.kind != model::ReplicationKind::consensus) {
+    model::for_each_field(keyspace.replication,
+                          [&body](const char* field, const auto& value) { body[field] = value; });
+  }
+  if (keyspace.database >= backup::kHomeDatabases) {
+    body["name"] = keyspace.name;
+    body["database"] = keyspace.database;
+  } else {
+    body["new_name"] = keyspace.name;
+  }
+  body["restored"] = true;  // its name may be one that new keyspaces cannot have
+  return body;
+}
+
+base::Status check_name_is_free(const model::KeyspaceRecord& keyspace,
+                                std::span<const model::KeyspaceRecord> there) {
+  const auto other = std::ranges::find(there, keyspace.name, &model::KeyspaceRecord::name);
+  if (other == there.end()) {
+    return {};
+  }
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      fmt::format("the keyspace '{}' is database {} in the backup and database {} "
+                  "here: drop it, or create database {} under another name first",
+                  keyspace.name, keyspace.database, other->database, keyspace.database));
+}
+
+// The nodes without which the keyspace serves no request.
+std::size_t nodes_needed_by(const model::KeyspaceRecord& keyspace) {
+  const model::Replication& rules = keyspace.replication;
+  if (rules.kind == model::ReplicationKind::leaderless) {
+    return std::max(rules.read_quorum, rules.write_quorum);
+  }
+  if (rules.kind == model::ReplicationKind::primary_backup &&
+      rules.mode == model::BackupMode::protection) {
+    return rules.synchronous == 0 ? keyspace.replicas : rules.synchronous + 1U;
+  }
+  return 1;
+}
+
+// Flags of `keyspace create` for the same kind of keyspace on so many nodes.
+std::string flags_for_fewer_nodes(const model::KeyspaceRecord& keyspace, std::size_t nodes) {
+  const model::Replication& rules = keyspace.replication;
+  if (rules.kind != model::ReplicationKind::leaderless) {
+    return fmt::format("--replication primary-backup --replicas {} --mode availability",
+                       keyspace.replicas);
+  }
+  return fmt::format(
+      "--replication leaderless --replicas {} --read-quorum {} --write-quorum {} --conflict {}",
+      keyspace.replicas, std::min<std::size_t>(rules.read_quorum, nodes),
+      std::min<std::size_t>(rules.write_quorum, nodes), model::name_of(rules.conflicts));
+}
+
+}  // namespace
+
+// `busy`: it may be asked again.
+base::Result<nlohmann::ordered_json> RestoredKeyspaces::ask(const std::string& what,
+                                                            const nlohmann::ordered_json& body) {
+  const auto answer = client::http_call(http_.address,
+                                        {.method = body.is_null() ? "GET" : "POST",
+                                         .path = "/admin/" + what,
+                                         .body = body.is_null() ? "" : to_body(body),
+                                         .password = http_.password,
+                                         .tls = http_.tls.get()},
+                                        body.is_null() ? client::kSilenceMax : kKeyspaceAnswerMax);
+  if (!answer.has_value()) {
+    return base::fail(base::ErrorCode::busy,
+                      client::complaint_about(http_.address, answer.error(),
+                                              {.example = "127.0.0.1:8379",
+                                               .kind = "HTTP",
+                                               .uses_tls = http_.tls != nullptr,
+                                               .name = "--http"}));
+  }
+  if (answer->status == 401) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "--http " + password_complaint(http_.address, !http_.password.empty(),
+                                                     "--http-password-file"));
+  }
+  auto json = nlohmann::ordered_json::parse(answer->body, nullptr, /*allow_exceptions=*/false);
+  if (answer->status == 200 && json.is_object()) {
+    return json;
+  }
+  return base::fail(
+      answer->status >= 500 ? base::ErrorCode::busy : base::ErrorCode::invalid_argument,
+      fmt::format("--http {}: {}", http_.address, cell(json, "text")));
+}
+
+base::Status RestoredKeyspaces::insist(const std::string& what,
+                                       const nlohmann::ordered_json& body) {
+  for (const auto since = std::chrono::steady_clock::now();;) {
+    const auto answer = ask(what, body);
+    if (answer.has_value() || answer.error().code != base::ErrorCode::busy) {
+      return answer.has_value() ? base::Status() : std::unexpected(answer.error());
+    }
+    OSTRAKA_TRY(client_.wait(since, answer.error().context));
+  }
+}
+
+base::Result<std::optional<model::KeyspaceRecord>> RestoredKeyspaces::find(std::uint32_t database) {
+  OSTRAKA_ASSIGN(auto keyspaces, client_.keyspaces(0));
+  const auto at = std::ranges::find(keyspaces, database, &model::KeyspaceRecord::database);
+  return at == keyspaces.end() ? std::nullopt : std::optional(std::move(*at));
+}
+
+base::Status RestoredKeyspaces::check(std::span<const backup::Restored> plan,
+                                      std::uint64_t home_history_ms) {
+  OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+  bool needs_http = home_history_ms != 0;
+  std::vector<model::KeyspaceRecord> missing;
+  for (const backup::Restored& restored : plan) {
+    const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
+    const bool is_there = at != there.end();
+    const model::KeyspaceRecord was = restored.keyspace.value_or(model::KeyspaceRecord());
+    if (is_there && backup::is_leaderless(*at) && !backup::is_leaderless(was)) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("{} is leaderless and cannot hold the data that the backup has "
+                                    "for this database number: drop it",
+                                    backup::name_of(*at)));
+    }
+    if (!is_there && restored.keyspace.has_value()) {
+      OSTRAKA_TRY(check_name_is_free(was, there));
+      missing.push_back(was);
+    }
+    needs_http = needs_http || (restored.keyspace.has_value() &&
+                                (!is_there || restored.keyspace->history_ms != 0 ||
+                                 restored.keyspace->commit_wait_ms != 0));
+  }
+  if (!needs_http) {
+    return {};
+  }
+  if (http_.address.empty()) {
+    return base::fail(base::ErrorCode::invalid_argument,
+                      "keyspaces and their history retention are configured over HTTP: set --http "
+                      "to the HTTP address of a node in the same cluster");
+  }
+  OSTRAKA_ASSIGN(const auto listed, ask("keyspaces", nullptr));
+  // An address that is left over from another cluster is the likely mistake.
+  for (const auto& keyspace : listed.value("keyspaces", nlohmann::ordered_json::array())) {
+    const std::string name = cell(keyspace, "name");
+    if (cell(keyspace, "partition") != "whole" &&
+        std::ranges::find(there, name, &model::KeyspaceRecord::name) == there.end()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("--http {} belongs to a different cluster than --endpoint: "
+                                    "only that cluster has a keyspace '{}'",
+                                    http_.address, name));
+    }
+  }
+  for (const model::KeyspaceRecord& keyspace : missing) {
+    OSTRAKA_TRY(check_node_count(keyspace));
+  }
+  return {};
+}
+
+// A guarantee is never lowered unasked: it could not be raised again when the cluster has grown.
+base::Status RestoredKeyspaces::check_node_count(const model::KeyspaceRecord& keyspace) {
+  const std::size_t needed = nodes_needed_by(keyspace);
+  if (needed <= 1) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const auto listed, ask("nodes", nullptr));
+  const auto nodes = static_cast<std::size_t>(
+      std::ranges::count_if(listed.value("nodes", nlohmann::ordered_json::array()),
+                            [](const auto& node) { return cell(node, "draining") != "yes"; }));
+  if (nodes >= needed) {
+    return {};
+  }
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      fmt::format("{} requires {} replicas, but this cluster can place only {}: add nodes, or "
+                  "first create it with weaker settings:\n"
+                  "  ostraka keyspace create {} --db {} {} --endpoint {}",
+                  backup::name_of(keyspace), needed, nodes, keyspace.name, keyspace.database,
+                  flags_for_fewer_nodes(keyspace, nodes), http_.address));
+}
+
+// Servers of earlier releases reject fields that they do not know. Such a field is left out when
+// its absence means the same to them.
+base::Result<nlohmann::ordered_json> RestoredKeyspaces::order(const std::string& what,
+                                                              const backup::Restored& restored) {
+  nlohmann::ordered_json body = definition_of(restored);
+  auto answer = ask(what, body);
+  const auto drop_if_unknown = [&](const char* field) {
+    if (!answer.has_value() &&
+        answer.error().context.contains(fmt::format("'{}' is no field", field))) {
+      body.erase(field);
+      answer = ask(what, body);
+    }
+  };
+  if (restored.keyspace->pipeline_order == model::PipelineOrder::implied) {
+    drop_if_unknown("pipeline_order");
+  }
+  drop_if_unknown("restored");
+  return answer;
+}
+
+base::Status RestoredKeyspaces::make(const backup::Restored& restored) {
+  if (!restored.keyspace.has_value()) {
+    return {};
+  }
+  const bool is_cut = restored.database < backup::kHomeDatabases;
+  bool is_ordered = false;
+  for (const auto since = std::chrono::steady_clock::now();;) {
+    OSTRAKA_ASSIGN(const auto there, find(restored.database));
+    if (there.has_value() && backup::has_the_keys(*there)) {
+      return {};
+    }
+    std::string problem = backup::name_of(*restored.keyspace) + " is not available yet";
+    if (!there.has_value() && !is_ordered) {
+      const auto made = order(is_cut ? "keyspace/alter" : "keyspace/create", restored);
+      if (!made.has_value() && made.error().code != base::ErrorCode::busy) {
+        return base::fail(made.error().code,
+                          fmt::format("{} cannot be created: {}",
+                                      backup::name_of(*restored.keyspace), made.error().context));
+      }
+      is_ordered = made.has_value();
+      if (is_ordered) {
+        continue;
+      }
+      problem = made.error().context;
+    } else if (!there.has_value()) {
+      return base::fail(base::ErrorCode::invalid_argument,
+                        fmt::format("--http {} belongs to a different cluster than --endpoint: {} "
+                                    "was created there and is empty",
+                                    http_.address, backup::name_of(*restored.keyspace)));
+    }
+    OSTRAKA_TRY(client_.wait(since, problem));
+  }
+}
+
+base::Status RestoredKeyspaces::set_history_and_waits(std::span<const backup::Restored> plan,
+                                                      std::uint64_t home_history_ms) {
+  OSTRAKA_ASSIGN(const auto there, client_.keyspaces(0));
+  for (const backup::Restored& restored : plan) {
+    const auto at = std::ranges::find(there, restored.database, &model::KeyspaceRecord::database);
+    const bool is_whole = at == there.end();
+    const std::uint64_t wanted = is_whole ? std::exchange(home_history_ms, 0)
+                                 : restored.keyspace.has_value() && at->history_ms == 0
+                                     ? restored.keyspace->history_ms
+                                     : 0;
+    if (wanted != 0) {
+      OSTRAKA_TRY(insist("keyspace/alter",
+                         {{"name", is_whole ? std::to_string(restored.database) : at->name},
+                          {"history_ms", wanted}}));
+    }
+    if (!is_whole && at->commit_wait_ms == 0 && restored.keyspace.has_value() &&
+        restored.keyspace->commit_wait_ms != 0) {
+      OSTRAKA_TRY(
+          insist("keyspace/alter",
+                 {{"name", at->name}, {"commit_wait_ms", restored.keyspace->commit_wait_ms}}));
+    }
+  }
+  return {};
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,54 @@
+// Makes the keyspaces of a backup in a cluster, over HTTP. All of it may be done twice.
+//
+// Threads: one. Errors: those of the client; invalid_argument with what the cluster says.
+#pragma once
+
+#include "backup/restore_plan.h"
+#include "cli/backup/backup_client.h"
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace ostraka::cli {
+
+// The HTTP port has its own password and may differ from the Redis port in its use of TLS.
+struct RestoreHttp {
+  std::string address;  // empty: not given
+  std::string password;
+  std::shared_ptr<const tls::Credentials> tls;  // null: without
+};
+
+class RestoredKeyspaces {
+ public:
+  RestoredKeyspaces(BackupClient& client, RestoreHttp http)
+      : client_(client), http_(std::move(http)) {}
+
+  // Nothing is changed: whether the rest can be done. `home_history_ms`: 0 leaves it as it is.
+  [[nodiscard]] base::Status check(std::span<const backup::Restored> plan,
+                                   std::uint64_t home_history_ms);
+  // One that has the number already is taken as it is.
+  [[nodiscard]] base::Status make(const backup::Restored& restored);
+  // Behind the keys, or each of them would leave a former value, and wait.
+  [[nodiscard]] base::Status set_history_and_waits(std::span<const backup::Restored> plan,
+                                                   std::uint64_t home_history_ms);
+  // As the cluster has it now.
+  [[nodiscard]] base::Result<std::optional<model::KeyspaceRecord>> find(std::uint32_t database);
+
+ private:
+  [[nodiscard]] base::Result<nlohmann::ordered_json> order(const std::string& what,
+                                                           const backup::Restored& restored);
+  [[nodiscard]] base::Status check_node_count(const model::KeyspaceRecord& keyspace);
+  [[nodiscard]] base::Result<nlohmann::ordered_json> ask(const std::string& what,
+                                                         const nlohmann::ordered_json& body);
+  [[nodiscard]] base::Status insist(const std::string& what, const nlohmann::ordered_json& body);
+
+  BackupClient& client_;
+  RestoreHttp http_;
+};
+
+}  // namespace ostraka::cli

@@ -1,0 +1,388 @@
+// import: the keys of a Redis, from its files or from itself, into a cluster.
+#include "cli/commands.h"
+#include "cli/flags/redis_flags.h"
+#include "cli/flags/tls_flags.h"
+#include "cli/flags/number_validators.h"
+#include "client/redis_server.h"
+#include "console/printable.h"
+#include "console/progress.h"
+#include "migrate/expiry/expiry_release.h"
+#include "migrate/follow/aof_replay.h"
+#include "migrate/follow/live_import.h"
+#include "migrate/load/key_loader.h"
+#include "migrate/load/rejections.h"
+#include "migrate/source/file_source.h"
+#include "migrate/source/redis_cluster.h"
+#include "migrate/source/server_source.h"
+#include "migrate/source/survey.h"
+#include "rdb/file.h"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace ostraka::cli {
+
+namespace {
+
+class ImportCommand final : public Command {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("import", "Import keys from Redis");
+    CLI::Option* source = app->add_option("source", source_,
+                                          "An RDB file, an append-only file or its directory, or "
+                                          "redis[s]://[[USER]:PASSWORD@]HOST:PORT");
+    target_.declare(*app);
+    source_tls_.declare(*app);
+    app->add_option("--db", databases_.only,
+                    "Import database 0 of the source into this database or keyspace number")
+        ->check(zero_or_more());
+    app->add_flag("--replace", replaces_,
+                  "Allow non-empty target databases and overwrite keys with the same name");
+    app->add_flag(
+        "--follow", follows_,
+        "After the initial load, keep replicating writes from the running Redis until Ctrl-C");
+    app->add_flag("--one-node", takes_one_node_,
+                  "Import only the named server of a Redis Cluster instead of all masters");
+    app->add_flag("--finish", finishes_,
+                  "Release the TTLs that an interrupted --follow deferred; takes no source")
+        ->excludes(source);
+    app->add_option(
+        "--spool", spool_,
+        "Temporary directory with space for the dump of a running Redis (default: TMPDIR or /tmp)");
+    app->footer(
+        "The whole source is validated before anything is written. A running Redis provides a\n"
+        "consistent snapshot if this user may replicate from it; otherwise its keys are read one\n"
+        "by one. The source password can also be set in OSTRAKA_SOURCE_PASSWORD.\n"
+        "With --follow, only the source expires keys until the command ends. Keep the\n"
+        "source running until then: its replication offset proves that no write is missing.\n"
+        "Exit codes: 0 success, 1 failed or incomplete, 2 invalid flags or input, 3 server "
+        "unreachable.\n"
+        "Examples:\n"
+        "  ostraka import /var/lib/redis/dump.rdb\n"
+        "  ostraka import /var/lib/redis/appendonlydir\n"
+        "  ostraka import redis://10.0.0.7:6379 --endpoint 10.0.0.1:6379 --follow");
+    return app;
+  }
+
+  int run() override {
+    if (const int code = target_.load(); code != kExitOk) {
+      return code;
+    }
+    if (finishes_) {
+      client::RedisClient client;
+      const int code = target_.connect(client);
+      return code == kExitOk ? release(held_deadlines(/*of_all_kinds=*/true)) : code;
+    }
+    if (source_.empty()) {
+      complain("source is required: an RDB file, an append-only file, or redis://HOST:PORT");
+      return kExitUsage;
+    }
+    if (const int code = source_.contains("://") ? fetch() : open_files(); code != kExitOk) {
+      return code;
+    }
+    auto survey = migrate::survey_source(parts_, databases_);
+    if (!survey.has_value()) {
+      complain(console::printable(survey.error().context) + "; nothing was written");
+      return kExitUsage;
+    }
+    survey_ = *std::move(survey);
+    if (const int code = look_at_target(); code != kExitOk) {
+      return code;
+    }
+    for (const std::string& omission : survey_.omissions) {
+      complain("warning: " + omission);
+    }
+    const int code = applies_commands() ? load_and_apply() : load(nullptr);
+    return code == kExitOk && lacks_some_ ? kExitFailed : code;
+  }
+
+ private:
+  // A later command may renew a key that has expired in the snapshot, so such keys are loaded too.
+  [[nodiscard]] bool applies_commands() const { return follows_ || survey_.commands > 0; }
+
+  [[nodiscard]] migrate::HeldDeadlines held_deadlines(bool of_all_kinds) const {
+    return {.of_keys = of_all_kinds, .of_fields = of_all_kinds, .databases = databases_};
+  }
+
+  [[nodiscard]] std::set<std::uint64_t> written_databases() const {
+    std::set<std::uint64_t> all = applies_commands() ? survey_.databases : survey_.live_databases;
+    all.insert(survey_.command_databases.begin(), survey_.command_databases.end());
+    return all;
+  }
+
+  // However it ends, deadlines are released: they are then those that the source had where its
+  // commands end, as on a replica that takes over.
+  int load_and_apply() {
+    migrate::Following::catch_signals();
+    complain(migrate::how_to_release(databases_));
+    if (const base::Status told = migrate::announce_holding(target_.server(), databases_);
+        !told.has_value()) {
+      complain(told.error().context + "; nothing was written");
+      return kExitFailed;
+    }
+    migrate::HeldDeadlines held = held_deadlines(/*of_all_kinds=*/finds_unfinished_);
+    int code = load(&held);
+    std::fflush(stdout);
+    if (code == kExitOk) {
+      code = follows_
+                 ? follow(held)
+                 : migrate::replay_commands(parts_, target_.server(), written_databases(), held);
+      std::fflush(stdout);
+    }
+    const int released = release(held);
+    return code == kExitOk ? released : code;
+  }
+
+  int follow(migrate::HeldDeadlines& held) {
+    const int code = following_.run(target_.server(), survey_.stream_databases, held);
+    return code == kExitOk ? check_slots_stayed() : code;
+  }
+
+  [[nodiscard]] int check_slots_stayed() const {
+    const base::Status same = migrate::confirm_topology(seed_, topology_);
+    if (!same.has_value()) {
+      complain(fmt::format("{}: {}", seed_.address, same.error().context));
+    }
+    return same.has_value() ? kExitOk : kExitFailed;
+  }
+
+  int release(migrate::HeldDeadlines held) const {
+    const auto released = migrate::release_deadlines(target_.server(), held);
+    if (!released.has_value()) {
+      complain(fmt::format("{}; keys do not expire until you run {}", released.error().context,
+                           migrate::release_command(databases_)));
+      return kExitFailed;
+    }
+    fmt::print("released: {} TTLs\n", *released);
+    return kExitOk;
+  }
+
+  base::Result<client::RedisServer> source_server() const {
+    OSTRAKA_ASSIGN(client::RedisServer server, client::parse_redis_url(source_));
+    if (const char* password = std::getenv("OSTRAKA_SOURCE_PASSWORD");
+        password != nullptr && server.password.empty()) {
+      server.password = password;
+    }
+    if (client::asks_for_tls(source_)) {
+      server.tls = target_.server().tls;
+      if (server.tls == nullptr || source_tls_.is_given()) {
+        OSTRAKA_ASSIGN(server.tls, source_tls_.load());
+      }
+    } else if (source_tls_.is_given()) {
+      // Else the password would go in the clear for whoever thinks that it does not.
+      return base::fail(base::ErrorCode::invalid_argument,
+                        "--source-cacert and --source-cert require a rediss://HOST:PORT source");
+    }
+    return server;
+  }
+
+  int open_files() {
+    if (follows_) {
+      complain("--follow requires a running Redis: redis://HOST:PORT");
+      return kExitUsage;
+    }
+    auto parts = migrate::open_source_files(source_);
+    if (!parts.has_value()) {
+      complain(console::printable(parts.error().context));
+      return kExitUsage;
+    }
+    parts_ = *std::move(parts);
+    return kExitOk;
+  }
+
+  int fetch() {
+    auto server = source_server();
+    if (!server.has_value()) {
+      complain(server.error().context);
+      return kExitUsage;
+    }
+    seed_ = *std::move(server);
+    if (const char* const folder = std::getenv("TMPDIR"); spool_.empty()) {
+      spool_ = folder != nullptr ? folder : "/tmp";
+    }
+    if (const base::Status fetched = fetch_from_masters(); !fetched.has_value()) {
+      complain(fetched.error().context);
+      return fetched.error().code == base::ErrorCode::connection_refused ? kExitUnreachable
+                                                                         : kExitFailed;
+    }
+    return check_slots_stayed();
+  }
+
+  base::Status fetch_from_masters() {
+    auto topology = takes_one_node_ ? migrate::SourceTopology{.servers = {seed_}, .slot_map = {}}
+                                    : migrate::discover_topology(seed_);
+    if (!topology.has_value()) {
+      return base::fail(topology.error().code, seed_.address + ": " + topology.error().context);
+    }
+    topology_ = *std::move(topology);
+    if (topology_.servers.size() > 1) {
+      complain(fmt::format("{} belongs to a Redis Cluster: importing its {} masters", seed_.address,
+                           topology_.servers.size()));
+    }
+    OSTRAKA_ASSIGN(
+        parts_, migrate::fetch_dumps(topology_.servers, spool_, follows_ ? &following_ : nullptr));
+    return {};
+  }
+
+  // Databases that are there and, unless --replace, have no key.
+  int look_at_target() {
+    client::RedisClient client;
+    if (const int code = target_.connect(client); code != kExitOk) {
+      return code;
+    }
+    client.set_limit(base::Duration::seconds(8));
+    client::Reply reply;
+    if (const int code = ask_in(client, databases_.home(), {"EXISTS", migrate::kPlaceKey}, reply);
+        code != kExitOk) {
+      return code;
+    }
+    finds_unfinished_ = reply.is_error() || reply.integer != 0;  // in doubt, look at all keys
+    if (reply.integer != 0) {
+      complain(
+          fmt::format("an earlier import did not finish: {}", migrate::how_to_release(databases_)));
+    }
+    for (const std::uint64_t database : written_databases()) {
+      if (const int code = ask_in(client, database, {"RANDOMKEY"}, reply); code != kExitOk) {
+        return code;
+      }
+      if (reply.is_error()) {
+        return refuse_database(database, reply);
+      }
+      // INCR or RPUSH would build on a key that is there, and FLUSHDB would delete the others.
+      if (reply.kind != client::Reply::Kind::nil && (!replaces_ || survey_.commands > 0)) {
+        complain(fmt::format(
+            "database {} already has keys, such as '{}': {}", database,
+            console::printable(reply.text),
+            survey_.commands > 0
+                ? "replaying an append-only file requires an empty database: empty it in the "
+                  "cluster, or run BGREWRITEAOF on the source first and use --replace"
+                : "use --replace to overwrite keys with the same name and keep the others"));
+        return kExitFailed;
+      }
+    }
+    return kExitOk;
+  }
+
+  // `reply` may be an error.
+  int ask_in(client::RedisClient& client, std::uint64_t database,
+             std::initializer_list<std::string_view> words, client::Reply& reply) const {
+    auto answer = client.call({"SELECT", std::to_string(database)});
+    if (answer.has_value() && answer->is_error()) {
+      return refuse_database(database, *answer);
+    }
+    if (answer.has_value()) {
+      answer = client.call(words);
+    }
+    if (!answer.has_value()) {
+      target_.complain(answer.error());
+      return kExitUnreachable;
+    }
+    reply = *std::move(answer);
+    return kExitOk;
+  }
+
+  static int refuse_database(std::uint64_t database, const client::Reply& error) {
+    complain(fmt::format("database {}: {}; nothing was written", database, error.text));
+    return kExitFailed;
+  }
+
+  int load(migrate::HeldDeadlines* held) {
+    console::Progress progress;
+    migrate::Refusals refusals(progress);
+    migrate::KeyLoader loader(
+        target_.server(), held,
+        [&refusals](const std::string& key, const std::string& reason) {
+          refusals.add(key, reason);
+        },
+        [&progress](const std::string& problem) {
+          if (progress.is_due()) {
+            progress.show("waiting for the cluster: " + problem);
+          }
+        });
+    base::Status status;
+    for (const migrate::SourcePart& part : parts_) {
+      if (status.has_value() && part.has_snapshot) {
+        status = load_snapshot(part.bytes, loader, progress);
+      }
+    }
+    status = status.has_value() ? loader.finish() : status;
+    progress.end();
+    if (!status.has_value()) {
+      complain(fmt::format("failed after sending {} of {} keys: {}; {}", sent_,
+                           survey_.keys - expired_, status.error().context,
+                           survey_.commands > 0 ? "empty the target databases and import again"
+                                                : "import again with --replace"));
+      return kExitFailed;
+    }
+    fmt::print("imported: {} keys, databases: {}, function libraries: {}, already expired: {}\n",
+               sent_, written_databases().size(), survey_.libraries.size(), expired_);
+    lacks_some_ = refusals.count() > 0;
+    if (lacks_some_) {
+      complain(fmt::format("{} of them were rejected", refusals.count()));
+    }
+    return kExitOk;
+  }
+
+  base::Status load_snapshot(base::ByteView dump, migrate::KeyLoader& loader,
+                             console::Progress& progress) {
+    rdb::FileReader reader(dump, /*compares=*/false);
+    for (;;) {
+      OSTRAKA_ASSIGN(std::optional<rdb::Piece> piece, reader.next());
+      if (!piece.has_value()) {
+        return {};
+      }
+      if (migrate::Following::is_end_asked_for()) {
+        return base::fail(base::ErrorCode::cancelled, "interrupted");
+      }
+      if (!applies_commands() && migrate::has_expired(*piece)) {
+        ++expired_;
+        continue;
+      }
+      piece->database = databases_.only.value_or(piece->database);
+      OSTRAKA_TRY(loader.add(*piece));
+      sent_ += piece->kind == rdb::Piece::Kind::key ? 1 : 0;
+      if (progress.is_due()) {
+        progress.show(
+            fmt::format("{} of {} keys, {} %", sent_, survey_.keys - expired_,
+                        (sent_ + expired_) * 100 / std::max<std::uint64_t>(survey_.keys, 1)));
+      }
+    }
+  }
+
+  std::string source_;
+  SourceTlsFlags source_tls_;
+  RedisFlags target_;
+  migrate::TargetDatabases databases_;
+  bool takes_one_node_ = false;
+  bool replaces_ = false;
+  bool follows_ = false;
+  bool finishes_ = false;
+  bool finds_unfinished_ = false;  // kPlaceKey, of an earlier run
+  std::string spool_;
+  client::RedisServer seed_;  // the source, if it is a server
+  migrate::SourceTopology topology_;
+  migrate::SourceParts parts_;
+  migrate::Survey survey_;
+  migrate::Following following_;
+  std::uint64_t sent_ = 0;
+  std::uint64_t expired_ = 0;
+  bool lacks_some_ = false;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> make_import_command() { return std::make_unique<ImportCommand>(); }
+
+}  // namespace ostraka::cli

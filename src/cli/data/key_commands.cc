@@ -1,0 +1,313 @@
+// get, put, del, scan: over the Redis protocol to any node.
+#include "cli/commands.h"
+#include "cli/flags/redis_flags.h"
+#include "cli/flags/number_validators.h"
+#include "client/redis_client.h"
+#include "console/printable.h"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include <charconv>
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace ostraka::cli {
+
+namespace {
+
+// A node answers every command within five seconds.
+const base::Duration kLimit = base::Duration::seconds(8);
+// The loosest bound that READONLY takes.
+constexpr const char* kStaleMilliseconds = "3600000";
+
+// "linearizable", "stale", "bounded:500ms", "bounded:2s": the words of READONLY, or none.
+base::Result<std::vector<std::string>> words_of_consistency(const std::string& text) {
+  if (text.empty() || text == "linearizable") {
+    return std::vector<std::string>{};
+  }
+  if (text == "stale") {
+    return std::vector<std::string>{"READONLY", kStaleMilliseconds};
+  }
+  std::string_view rest = text;
+  if (rest.starts_with("bounded:")) {
+    rest.remove_prefix(8);
+    std::uint64_t value = 0;
+    const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), value);
+    const std::string_view unit(end, static_cast<std::size_t>(rest.data() + rest.size() - end));
+    if (error == std::errc{} && value <= 3'600'000 && (unit == "ms" || unit == "s")) {
+      return std::vector<std::string>{"READONLY",
+                                      std::to_string(unit == "s" ? value * 1000 : value)};
+    }
+  }
+  return base::fail(
+      base::ErrorCode::invalid_argument,
+      "--consistency '" + text +
+          "': expected linearizable, stale, or a staleness bound such as bounded:500ms");
+}
+
+int code_of_reply(std::string_view error) {
+  if (error.starts_with("UNKNOWN")) {
+    return kExitUnknown;
+  }
+  if (error.starts_with("NOLEADER") || error.starts_with("NOQUORUM")) {
+    return kExitUnreachable;
+  }
+  return kExitFailed;
+}
+
+class DataCommand : public Command {
+ protected:
+  void declare_common(CLI::App& app) {
+    server_.declare(app);
+    app.add_option("--db", database_, "Database or keyspace number (default: 0)")
+        ->check(zero_or_more());
+  }
+  void declare_consistency(CLI::App& app) {
+    CLI::Option* consistency =
+        app.add_option("--consistency", consistency_,
+                       "Read consistency: linearizable (default), stale, or bounded:500ms");
+    app.add_flag("--any", any_,
+                 "Read the local replica, however stale; requires no leader or quorum")
+        ->excludes(consistency);
+  }
+
+  // Connects and sets the session up; on failure prints and gives the exit code.
+  int open() {
+    const auto words =
+        any_ ? std::vector<std::string>{"READONLY", "ANY"} : words_of_consistency(consistency_);
+    if (!words.has_value()) {
+      complain(words.error().context);
+      return kExitUsage;
+    }
+    int code = server_.load();
+    code = code == kExitOk ? server_.connect(client_) : code;
+    if (code != kExitOk) {
+      return code;
+    }
+    client_.set_limit(kLimit);
+    if (database_ != 0) {
+      client::Reply reply;
+      const std::string number = std::to_string(database_);
+      code = call({"SELECT", number}, false, reply);
+      if (code != kExitOk) {
+        return code;
+      }
+    }
+    if (!words->empty()) {
+      client::Reply reply;
+      return call({words->front(), words->back()}, false, reply);
+    }
+    return kExitOk;
+  }
+
+  int call(const std::vector<std::string_view>& words, bool writes, client::Reply& reply) {
+    base::Result<client::Reply> answer = client_.call(words);
+    if (!answer.has_value()) {
+      server_.complain(answer.error());
+      // What is no Redis server has done nothing.
+      const bool unknown = writes && answer.error().code != base::ErrorCode::malformed;
+      return unknown ? kExitUnknown : kExitUnreachable;
+    }
+    if (answer->is_error()) {
+      const bool is_absent = answer->text.starts_with("ERR DB index");
+      complain(is_absent ? fmt::format("--db {}: there is no such database; 'ostraka keyspace "
+                                       "list' shows the numbers",
+                                       database_)
+                         : answer->text);
+      return code_of_reply(answer->text);
+    }
+    reply = std::move(*answer);
+    return kExitOk;
+  }
+
+  client::RedisClient client_;
+
+ private:
+  RedisFlags server_;
+  std::string consistency_;
+  bool any_ = false;
+  unsigned database_ = 0;
+};
+
+constexpr const char* kCodes =
+    "Exit codes: 0 success, 1 failed or key not found, 2 invalid flags,\n"
+    "3 no server, leader or quorum, 4 outcome unknown.\n";
+
+class GetCommand final : public DataCommand {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("get", "Read a key");
+    app->add_option("KEY", key_, "The key")->required();
+    declare_common(*app);
+    declare_consistency(*app);
+    app->footer(std::string(kCodes) +
+                "Examples:\n  ostraka get greeting\n"
+                "  ostraka get greeting --endpoint 127.0.0.1:6402 --consistency bounded:500ms\n"
+                "  ostraka get greeting --endpoint 127.0.0.1:6402 --any");
+    return app;
+  }
+  int run() override {
+    client::Reply reply;
+    if (const int code = open(); code != kExitOk) {
+      return code;
+    }
+    if (const int code = call({"GET", key_}, false, reply); code != kExitOk) {
+      return code;
+    }
+    if (reply.kind == client::Reply::Kind::nil) {
+      complain("no such key");
+      return kExitFailed;
+    }
+    fmt::print("{}\n", reply.text);
+    return kExitOk;
+  }
+
+ private:
+  std::string key_;
+};
+
+class PutCommand final : public DataCommand {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("put", "Write a key");
+    app->add_option("KEY", key_, "The key")->required();
+    app->add_option("VALUE", value_, "The value")->required();
+    app->add_option("--expire-ms", expire_ms_, "TTL in milliseconds")->check(above_zero());
+    declare_common(*app);
+    app->footer(std::string(kCodes) +
+                "Example: ostraka put greeting hello --endpoint 127.0.0.1:6401");
+    return app;
+  }
+  int run() override {
+    if (const int code = open(); code != kExitOk) {
+      return code;
+    }
+    std::vector<std::string_view> words{"SET", key_, value_};
+    const std::string expire = std::to_string(expire_ms_);
+    if (expire_ms_ > 0) {
+      words.insert(words.end(), {"PX", expire});
+    }
+    client::Reply reply;
+    const int code = call(words, true, reply);
+    if (code == kExitOk) {
+      fmt::print("OK\n");
+    }
+    return code;
+  }
+
+ private:
+  std::string key_;
+  std::string value_;
+  std::uint64_t expire_ms_ = 0;
+};
+
+class DelCommand final : public DataCommand {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("del", "Delete keys and print the number deleted");
+    app->add_option("KEYS", keys_, "The keys")->required();
+    declare_common(*app);
+    app->footer(std::string(kCodes) + "Example: ostraka del greeting farewell");
+    return app;
+  }
+  int run() override {
+    if (const int code = open(); code != kExitOk) {
+      return code;
+    }
+    std::vector<std::string_view> words{"DEL"};
+    words.insert(words.end(), keys_.begin(), keys_.end());
+    client::Reply reply;
+    const int code = call(words, true, reply);
+    if (code == kExitOk) {
+      fmt::print("{}\n", reply.integer);
+    }
+    return code;
+  }
+
+ private:
+  std::vector<std::string> keys_;
+};
+
+class ScanCommand final : public DataCommand {
+ public:
+  CLI::App* declare(CLI::App& root) override {
+    CLI::App* app = root.add_subcommand("scan", "List keys without duplicates");
+    app->add_option("PATTERN", pattern_, "Glob pattern (default: *)");
+    app->add_option("--limit", limit_, "Maximum number of keys")->check(above_zero());
+    app->add_flag("--values", values_, "Also print each value, separated by a tab");
+    app->add_flag("--raw", is_raw_, "Do not escape control characters and invalid UTF-8");
+    declare_common(*app);
+    declare_consistency(*app);
+    app->footer(std::string(kCodes) +
+                "Examples:\n  ostraka scan 'user:*' --limit 100\n  ostraka scan --values");
+    return app;
+  }
+  int run() override {
+    if (const int code = open(); code != kExitOk) {
+      return code;
+    }
+    std::string cursor = "0";
+    std::uint64_t printed = 0;
+    do {
+      client::Reply page;
+      const int code = call({"SCAN", cursor, "MATCH", pattern_, "COUNT", "1000"}, false, page);
+      if (code != kExitOk) {
+        return code;
+      }
+      if (page.items.size() != 2) {
+        complain("malformed reply to SCAN");
+        return kExitFailed;
+      }
+      cursor = page.items[0].text;
+      for (const client::Reply& key : page.items[1].items) {
+        if (!seen_.insert(key.text).second) {
+          continue;
+        }
+        if (const int printing = print(key.text); printing != kExitOk) {
+          return printing;
+        }
+        if (++printed == limit_) {
+          return kExitOk;
+        }
+      }
+    } while (cursor != "0");
+    return kExitOk;
+  }
+
+ private:
+  [[nodiscard]] std::string shown(const std::string& text) const {
+    return is_raw_ ? text : console::printable(text);
+  }
+
+  int print(const std::string& key) {
+    if (!values_) {
+      fmt::print("{}\n", shown(key));
+      return kExitOk;
+    }
+    client::Reply value;
+    const int code = call({"GET", key}, false, value);
+    if (code == kExitOk && value.kind != client::Reply::Kind::nil) {
+      fmt::print("{}\t{}\n", shown(key), shown(value.text));
+    }
+    return code;
+  }
+
+  std::string pattern_ = "*";
+  std::uint64_t limit_ = 0;
+  bool values_ = false;
+  bool is_raw_ = false;
+  std::set<std::string> seen_;
+};
+
+}  // namespace
+
+std::unique_ptr<Command> make_get_command() { return std::make_unique<GetCommand>(); }
+std::unique_ptr<Command> make_put_command() { return std::make_unique<PutCommand>(); }
+std::unique_ptr<Command> make_del_command() { return std::make_unique<DelCommand>(); }
+std::unique_ptr<Command> make_scan_command() { return std::make_unique<ScanCommand>(); }
+
+}  // namespace ostraka::cli

@@ -1,0 +1,138 @@
+#include "cli/demo/demo_shards.h"
+
+#include "client/http_client.h"
+#include "client/redis_client.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string_view>
+#include <thread>
+
+namespace ostraka::cli {
+
+namespace {
+
+using Json = nlohmann::ordered_json;
+using Clock = std::chrono::steady_clock;
+using Say = std::function<void(const std::string&)>;
+
+constexpr std::uint32_t kRecords = 3'000;
+constexpr const char* kDatabase = "16";
+const base::Duration kRequestLimit = base::Duration::seconds(10);
+
+Json ask(const DemoNode& node, const client::HttpCall& call) {
+  const auto answer = client::http_call(node.http, call, kRequestLimit);
+  return Json::parse(answer.has_value() && answer->status == 200 ? answer->body : "", nullptr,
+                     /*allow_exceptions=*/false);
+}
+
+Json rows(const DemoNode& node, const std::string& what) {
+  const Json answer = ask(node, {.path = "/admin/" + what});
+  return answer.is_object() ? answer.value(what, Json::array()) : Json::array();
+}
+
+void show(const DemoNode& node, const Say& say) {
+  for (const Json& row : rows(node, "nodes")) {
+    const auto copies = row.value("copies", std::size_t{0});
+    const auto leads = std::min(row.value("leads", std::size_t{0}), copies);
+    say(fmt::format("  {:<4} {}{:<{}} leader of {}, follower of {}", row.value("name", ""),
+                    std::string(leads, '#'), std::string(copies - leads, '-'), 14 - leads, leads,
+                    copies - leads));
+  }
+}
+
+// Nobody tells when the state of a cluster changes.
+bool wait_for(const std::function<bool()>& condition) {
+  const auto end = Clock::now() + std::chrono::seconds(60);
+  while (Clock::now() < end) {
+    if (condition()) {
+      return true;
+    }
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+  return false;
+}
+
+// Writes the records, or reads them; returns how many were right.
+std::uint32_t run_records(const DemoNode& node, std::string_view command) {
+  auto client = client::RedisClient::connect(node.redis, {}, kRequestLimit);
+  if (!client.has_value() || !client->call({"SELECT", kDatabase}).has_value()) {
+    return 0;
+  }
+  std::uint32_t right = 0;
+  for (std::uint32_t i = 0; i < kRecords; ++i) {
+    const std::string key = fmt::format("user:{}", i);
+    const std::string value = fmt::format("name of {}", i);
+    const base::Result<client::Reply> reply =
+        command == "SET" ? client->call({command, key, value}) : client->call({command, key});
+    if (!reply.has_value()) {
+      return right;
+    }
+    right += reply->is_ok() || (command == "GET" && reply->text == value) ? 1U : 0U;
+  }
+  return right;
+}
+
+bool is_even(const DemoNode& node, std::size_t nodes) {
+  const Json list = rows(node, "nodes");
+  return list.size() == nodes && std::ranges::all_of(list, [](const Json& row) {
+           return row.value("copies", 0) >= 8 && row.value("leads", 0) >= 2;
+         });
+}
+
+bool is_whole_without(const DemoNode& node, const std::string& lost) {
+  const Json list = rows(node, "shards");
+  return !list.empty() && std::ranges::all_of(list, [&lost](const Json& row) {
+    const Json copies = row.value("copies", Json::array());
+    return copies.size() == 3 && std::ranges::find(copies, Json(lost)) == copies.end();
+  });
+}
+
+}  // namespace
+
+bool tell_of_shards(DemoCluster& cluster, const Say& say) {
+  const DemoNode first = cluster.nodes().front();
+  say("5. Creating a keyspace with 12 shards and 3 replicas each (# leader, - follower)");
+  const Json created = ask(first, {.method = "POST",
+                                   .path = "/admin/keyspace/create",
+                                   .body = R"({"name":"users","database":16,"partition":"slots",)"
+                                           R"("shards":12})"});
+  const std::uint32_t written = run_records(first, "SET");
+  if (!created.is_object() || written == 0) {
+    say("  the keyspace could not be created or written");
+    return false;
+  }
+  show(first, say);
+
+  say("6. Adding a node and rebalancing the shards");
+  if (const base::Status joined = cluster.join(); !joined.has_value()) {
+    say("  " + joined.error().context);
+    return false;
+  }
+  if (!wait_for([&] { return is_even(first, cluster.nodes().size()); })) {
+    say("  the shards were not rebalanced within a minute");
+    return false;
+  }
+  show(first, say);
+
+  const std::size_t lost = 1;
+  const std::string name = cluster.nodes()[lost].name;
+  say(fmt::format("7. kill -9 {} permanently: after three seconds its shards are re-replicated",
+                  name));
+  cluster.kill(lost);
+  if (!wait_for([&] { return is_whole_without(first, name); })) {
+    say("  the shards were not re-replicated within a minute");
+    return false;
+  }
+  show(first, say);
+  const std::uint32_t found = run_records(cluster.nodes().back(), "GET");
+  say(fmt::format("  {} of {} records of the keyspace found, read through {}", found, written,
+                  cluster.nodes().back().name));
+  return found == written;
+}
+
+}  // namespace ostraka::cli

@@ -1,0 +1,518 @@
+#include "codec/cluster/directory.h"
+
+#include "codec/log/configuration.h"
+#include "codec/cluster/directory_changes.h"
+#include "model/replication_descriptor.h"
+
+#include <algorithm>
+#include <limits>
+#include <memory>
+#include <tuple>
+
+namespace ostraka::codec {
+namespace {
+
+constexpr std::uint8_t kDirectoryFormat = 1;
+// From cluster version 3 on, and only where reads are spread.
+constexpr std::uint8_t kKeyspaceWithReads = 2;
+// The same, with a history or in a phase of cutting.
+constexpr std::uint8_t kKeyspaceWithHistory = 3;
+// The same, with another replication than consensus.
+constexpr std::uint8_t kKeyspaceWithReplication = 4;
+// The same, with a commit wait and any replication.
+constexpr std::uint8_t kKeyspaceWithCommitWait = 5;
+// From cluster version 4 on: the same, with a pipeline order.
+constexpr std::uint8_t kKeyspaceWithPipelineOrder = 6;
+// Of a shard that is appointed.
+constexpr std::uint8_t kShardWithAppointment = 2;
+constexpr std::uint8_t kExpected = 1;
+constexpr std::uint8_t kMerged = 2;
+constexpr std::size_t kHolderBytesMin = 1 + 8;
+
+enum class Kind : char { keyspace = 'k', node = 'n', order = 'o', recovery = 'r', shard = 's' };
+
+std::string key_of(Kind kind, std::uint64_t id) {
+  std::string key(1, static_cast<char>(kind));
+  for (int shift = 56; shift >= 0; shift -= 8) {
+    key.push_back(static_cast<char>((id >> shift) & 0xffU));
+  }
+  return key;
+}
+
+void write_bounds(const model::ShardBounds& bounds, base::Writer& writer) {
+  writer.varint(bounds.keyspace.value());
+  writer.u8(static_cast<std::uint8_t>(bounds.partition));
+  writer.bytes(bounds.lower);
+  writer.bytes(bounds.upper);
+  writer.varint(bounds.epoch.value());
+}
+
+template <typename Id>
+Id read_id(base::Reader& in) {
+  const std::uint64_t value = in.varint();
+  if (value > std::numeric_limits<typename Id::rep>::max()) {
+    in.mark_bad();
+    return Id();
+  }
+  return Id(static_cast<typename Id::rep>(value));
+}
+
+model::Partition read_partition(base::Reader& in) {
+  const std::uint8_t partition = in.u8();
+  if (partition != static_cast<std::uint8_t>(model::Partition::range) &&
+      partition != static_cast<std::uint8_t>(model::Partition::slots)) {
+    in.mark_bad();
+  }
+  return static_cast<model::Partition>(partition);
+}
+
+void read_bounds(base::Reader& in, model::ShardBounds& bounds) {
+  bounds.keyspace = read_id<model::KeyspaceId>(in);
+  bounds.partition = read_partition(in);
+  bounds.lower = in.bytes();
+  bounds.upper = in.bytes();
+  bounds.epoch = model::Epoch(in.varint());
+}
+
+void write_holders(const std::vector<model::Holder>& holders, base::Writer& writer) {
+  writer.varint(holders.size());
+  for (const model::Holder& holder : holders) {
+    writer.varint(holder.node.value());
+    writer.u64(holder.incarnation.value());
+  }
+}
+
+void read_holders(base::Reader& in, std::vector<model::Holder>& holders) {
+  const std::uint64_t count = in.varint();
+  if (count > in.remaining() / kHolderBytesMin) {
+    in.mark_bad();
+    return;
+  }
+  for (std::uint64_t i = 0; i < count; ++i) {
+    const auto node = read_id<model::NodeId>(in);
+    holders.push_back({.node = node, .incarnation = model::Incarnation(in.u64())});
+  }
+}
+
+template <typename Choice>
+Choice read_choice_up_to(base::Reader& in, Choice last) {
+  const std::uint8_t number = in.u8();
+  if (number > static_cast<std::uint8_t>(last)) {
+    in.mark_bad();
+    return last;
+  }
+  return static_cast<Choice>(number);
+}
+
+void read_replication(base::Reader& in, model::Replication& replication) {
+  replication.kind = read_choice_up_to(in, model::ReplicationKind::leaderless);
+  replication.mode = read_choice_up_to(in, model::BackupMode::performance);
+  replication.synchronous = in.u8();
+  replication.alone_after_ms = in.u32();
+  replication.read_quorum = in.u8();
+  replication.write_quorum = in.u8();
+  replication.conflicts = read_choice_up_to(in, model::ConflictRule::last_writer_wins);
+  if (replication.kind == model::ReplicationKind::consensus) {
+    in.mark_bad();
+  }
+}
+
+void write_replication(const model::Replication& replication, base::Writer& writer) {
+  writer.u8(static_cast<std::uint8_t>(replication.kind));
+  writer.u8(static_cast<std::uint8_t>(replication.mode));
+  writer.u8(replication.synchronous);
+  writer.u32(replication.alone_after_ms);
+  writer.u8(replication.read_quorum);
+  writer.u8(replication.write_quorum);
+  writer.u8(static_cast<std::uint8_t>(replication.conflicts));
+}
+
+// The lowest one that says all, so that older members read as much as they can.
+std::uint8_t format_of_keyspace(const model::KeyspaceRecord& record) {
+  if (record.pipeline_order != model::PipelineOrder::implied) {
+    return kKeyspaceWithPipelineOrder;
+  }
+  if (record.commit_wait_ms != 0) {
+    return kKeyspaceWithCommitWait;
+  }
+  if (record.replication.kind != model::ReplicationKind::consensus) {
+    return kKeyspaceWithReplication;
+  }
+  if (record.history_ms != 0 || record.phase != model::CutPhase::serving ||
+      !record.progress.empty()) {
+    return kKeyspaceWithHistory;
+  }
+  return record.reads != model::ReadSpread::near ? kKeyspaceWithReads : kDirectoryFormat;
+}
+
+void read_keyspace(base::Reader& in, std::uint8_t version, model::KeyspaceRecord& record) {
+  record.id = read_id<model::KeyspaceId>(in);
+  record.name = in.bytes();
+  record.database = in.u32();
+  record.partition = read_partition(in);
+  record.replicas = in.u8();
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    record.spread.emplace_back(in.bytes());
+  }
+  record.prefer_leader = in.bytes();
+  record.split_bytes = in.varint();
+  record.split_ops = in.varint();
+  if (version >= kKeyspaceWithReads) {
+    const std::uint8_t reads = in.u8();
+    if (reads > static_cast<std::uint8_t>(model::ReadSpread::latency)) {
+      in.mark_bad();
+    }
+    record.reads = static_cast<model::ReadSpread>(reads);
+  }
+  if (version >= kKeyspaceWithHistory) {
+    record.history_ms = in.varint();
+    const std::uint8_t phase = in.u8();
+    if (phase > static_cast<std::uint8_t>(model::CutPhase::handing_back)) {
+      in.mark_bad();
+    }
+    record.phase = static_cast<model::CutPhase>(phase);
+    record.progress = in.bytes();
+  }
+  if (version >= kKeyspaceWithCommitWait) {
+    record.commit_wait_ms = in.varint();
+    if (record.commit_wait_ms > model::kCommitWaitMsMax) {
+      in.mark_bad();
+    }
+  }
+  if (version >= kKeyspaceWithPipelineOrder) {
+    record.pipeline_order = read_choice_up_to(in, model::PipelineOrder::per_key);
+    if (record.pipeline_order == model::PipelineOrder::implied) {
+      in.mark_bad();
+    }
+  }
+  if (version == kKeyspaceWithReplication || (version >= kKeyspaceWithCommitWait && in.u8() != 0)) {
+    read_replication(in, record.replication);
+  }
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    record.ring = in.raw(in.remaining());
+  }
+}
+
+void write_appointment(const model::Appointment& appointment, base::Writer& writer) {
+  writer.varint(appointment.serial);
+  writer.varint(appointment.epoch.value());
+  writer.varint(appointment.primary.value());
+  writer.varint(appointment.backups.size());
+  for (const model::NodeId backup : appointment.backups) {
+    writer.varint(backup.value());
+  }
+  std::string members;
+  encode_configuration(appointment.members, members);
+  writer.bytes(members);
+  write_replication(appointment.rules, writer);
+  writer.u8(appointment.is_handed_over ? 1 : 0);
+  writer.varint(appointment.ends_of.value());
+  writer.varint(appointment.ends.size());
+  for (const model::EpochEnd& end : appointment.ends) {
+    writer.varint(end.epoch.value());
+    writer.varint(end.last.value());
+  }
+}
+
+// Each of the named nodes once, and among the voters.
+bool names_voters(const model::Appointment& appointment) {
+  const auto named = std::ranges::count_if(
+      appointment.members.voters, [&](const auto& voter) { return appointment.names(voter.id); });
+  return static_cast<std::size_t>(named) == appointment.backups.size() + 1;
+}
+
+void read_appointment(base::Reader& in, model::Appointment& appointment) {
+  appointment.serial = in.varint();
+  appointment.epoch = model::Term(in.varint());
+  appointment.primary = read_id<model::NodeId>(in);
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    appointment.backups.push_back(read_id<model::NodeId>(in));
+  }
+  appointment.members = decode_configuration(in.bytes()).value_or(model::Configuration());
+  read_replication(in, appointment.rules);
+  appointment.is_handed_over = in.u8() != 0;
+  appointment.ends_of = model::Term(in.varint());
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const model::Term epoch(in.varint());
+    appointment.ends.push_back({epoch, model::LogIndex(in.varint())});
+  }
+  if (!model::descriptor_of(appointment.rules).has_external_configuration ||
+      !names_voters(appointment)) {
+    in.mark_bad();
+  }
+}
+
+void read_appointed(base::Reader& in, model::ShardRecord& record) {
+  auto appointment = std::make_shared<model::Appointment>();
+  read_appointment(in, *appointment);
+  record.appointment = {std::move(appointment)};
+  record.lost.node = read_id<model::NodeId>(in);
+  record.lost.epoch = model::Term(in.varint());
+  record.lost.from = model::LogIndex(in.varint());
+  record.lost.count = in.varint();
+}
+
+void read_shard(base::Reader& in, std::uint8_t version, model::ShardRecord& record) {
+  record.id = model::ShardId(in.varint());
+  read_bounds(in, record.bounds);
+  read_holders(in, record.founders);
+  read_holders(in, record.holders);
+  const std::uint8_t stage = in.u8();
+  record.expected = stage == kExpected;
+  record.merged = stage == kMerged;
+  if (stage > kMerged) {
+    in.mark_bad();
+  }
+  if (version == kShardWithAppointment) {
+    read_appointed(in, record);
+  }
+}
+
+void write_texts(const std::map<std::string, std::string>& texts, base::Writer& writer) {
+  writer.varint(texts.size());
+  for (const auto& [name, value] : texts) {
+    writer.bytes(name);
+    writer.bytes(value);
+  }
+}
+
+void read_texts(base::Reader& in, std::map<std::string, std::string>& texts) {
+  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
+    const std::string name(in.bytes());
+    texts[name] = in.bytes();
+  }
+}
+
+void read_node(base::Reader& in, model::NodeRecord& record) {
+  record.id = read_id<model::NodeId>(in);
+  record.draining = in.u8() != 0;
+  read_texts(in, record.labels);
+  read_texts(in, record.cluster_addresses);
+}
+
+void read_recovery(base::Reader& in, model::RecoveryRecord& record) {
+  record.id.shard = model::ShardId(in.varint());
+  record.successor = model::ShardId(in.varint());
+  record.survivor.node = read_id<model::NodeId>(in);
+  record.survivor.incarnation = model::Incarnation(in.u64());
+}
+
+void read_order(base::Reader& in, model::OrderRecord& record) {
+  record.id.shard = model::ShardId(in.varint());
+  const std::uint8_t kind = in.u8();
+  const std::uint8_t state = in.u8();
+  if (kind < static_cast<std::uint8_t>(model::OrderKind::move) ||
+      kind > static_cast<std::uint8_t>(model::OrderKind::merge) ||
+      state > static_cast<std::uint8_t>(model::OrderState::failed)) {
+    in.mark_bad();
+  }
+  // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): it has a fixed type
+  record.id.kind = static_cast<model::OrderKind>(kind);
+  record.state = static_cast<model::OrderState>(state);
+  record.from = read_id<model::NodeId>(in);
+  record.to = read_id<model::NodeId>(in);
+  record.since = base::WallTime::from_milliseconds(static_cast<std::int64_t>(in.u64()));
+  record.reason = in.bytes();
+}
+
+}  // namespace
+
+std::string directory_key(model::KeyspaceId keyspace) {
+  return key_of(Kind::keyspace, keyspace.value());
+}
+std::string directory_key(model::ShardId shard) { return key_of(Kind::shard, shard.value()); }
+std::string directory_key(model::NodeId node) { return key_of(Kind::node, node.value()); }
+
+std::string directory_key(model::RecoveryId recovery) {
+  return key_of(Kind::recovery, recovery.shard.value());
+}
+
+std::string directory_key(model::OrderId order) {
+  return key_of(Kind::order, order.shard.value()) + static_cast<char>(order.kind);
+}
+
+std::string encode(const model::KeyspaceRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  const std::uint8_t version = format_of_keyspace(record);
+  writer.u8(version);
+  writer.varint(record.id.value());
+  writer.bytes(record.name);
+  writer.u32(record.database);
+  writer.u8(static_cast<std::uint8_t>(record.partition));
+  writer.u8(record.replicas);
+  writer.varint(record.spread.size());
+  for (const std::string& label : record.spread) {
+    writer.bytes(label);
+  }
+  writer.bytes(record.prefer_leader);
+  writer.varint(record.split_bytes);
+  writer.varint(record.split_ops);
+  if (version >= kKeyspaceWithReads) {
+    writer.u8(static_cast<std::uint8_t>(record.reads));
+  }
+  if (version >= kKeyspaceWithHistory) {
+    writer.varint(record.history_ms);
+    writer.u8(static_cast<std::uint8_t>(record.phase));
+    writer.bytes(record.progress);
+  }
+  const bool has_replication = record.replication.kind != model::ReplicationKind::consensus;
+  if (version >= kKeyspaceWithCommitWait) {
+    writer.varint(record.commit_wait_ms);
+    if (version >= kKeyspaceWithPipelineOrder) {
+      writer.u8(static_cast<std::uint8_t>(record.pipeline_order));
+    }
+    writer.u8(has_replication ? 1 : 0);
+  }
+  if (has_replication) {
+    write_replication(record.replication, writer);
+  }
+  if (record.replication.kind == model::ReplicationKind::leaderless) {
+    writer.raw(record.ring);
+  }
+  return out;
+}
+
+std::string encode(const model::ShardRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(record.appointment ? kShardWithAppointment : kDirectoryFormat);
+  writer.varint(record.id.value());
+  write_bounds(record.bounds, writer);
+  write_holders(record.founders, writer);
+  write_holders(record.holders, writer);
+  writer.u8(record.expected ? kExpected : record.merged ? kMerged : 0);
+  if (record.appointment) {
+    write_appointment(*record.appointment, writer);
+    writer.varint(record.lost.node.value());
+    writer.varint(record.lost.epoch.value());
+    writer.varint(record.lost.from.value());
+    writer.varint(record.lost.count);
+  }
+  return out;
+}
+
+std::string encode(const model::NodeRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.varint(record.id.value());
+  writer.u8(record.draining ? 1 : 0);
+  write_texts(record.labels, writer);
+  write_texts(record.cluster_addresses, writer);
+  return out;
+}
+
+std::string encode(const model::RecoveryRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.varint(record.id.shard.value());
+  writer.varint(record.successor.value());
+  writer.varint(record.survivor.node.value());
+  writer.u64(record.survivor.incarnation.value());
+  return out;
+}
+
+std::string encode(const model::OrderRecord& record) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.varint(record.id.shard.value());
+  writer.u8(static_cast<std::uint8_t>(record.id.kind));
+  writer.u8(static_cast<std::uint8_t>(record.state));
+  writer.varint(record.from.value());
+  writer.varint(record.to.value());
+  writer.u64(static_cast<std::uint64_t>(record.since.as_milliseconds()));
+  writer.bytes(record.reason);
+  return out;
+}
+
+std::string encode_directory_head(const model::Directory& directory) {
+  std::string out;
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  writer.varint(directory.next_keyspace.value());
+  writer.varint(directory.next_shard.value());
+  return out;
+}
+
+base::Status decode_directory_record(base::ByteView key, base::ByteView value,
+                                     model::Directory& directory) {
+  base::Reader in(value);
+  const std::uint8_t version = in.u8();
+  const bool is_keyspace = key.starts_with(static_cast<char>(Kind::keyspace));
+  const bool is_shard = key.starts_with(static_cast<char>(Kind::shard));
+  const bool is_known = version == kDirectoryFormat ||
+                        (version == kKeyspaceWithReads && is_keyspace) ||
+                        (version == kKeyspaceWithHistory && is_keyspace) ||
+                        (version == kKeyspaceWithReplication && is_keyspace) ||
+                        (version == kKeyspaceWithCommitWait && is_keyspace) ||
+                        (version == kKeyspaceWithPipelineOrder && is_keyspace) ||
+                        (version == kShardWithAppointment && is_shard) ||
+                        (version == kHeadWithSteps && key == kDirectoryHead);
+  if (in.ok() && !is_known) {
+    return base::fail(base::ErrorCode::format_unknown, "record of the directory");
+  }
+  bool known = true;
+  if (key == kDirectoryHead) {
+    directory.next_keyspace = read_id<model::KeyspaceId>(in);
+    directory.next_shard = model::ShardId(in.varint());
+    if (version == kHeadWithSteps) {
+      static_cast<void>(read_steps(in));  // for whoever reads what has changed
+    }
+  } else if (is_keyspace) {
+    read_keyspace(in, version, directory.keyspaces.emplace_back());
+    known = key == directory_key(directory.keyspaces.back().id);
+  } else if (is_shard) {
+    read_shard(in, version, directory.shards.emplace_back());
+    known = key == directory_key(directory.shards.back().id);
+  } else if (key.starts_with(static_cast<char>(Kind::node))) {
+    read_node(in, directory.nodes.emplace_back());
+    known = key == directory_key(directory.nodes.back().id);
+  } else if (key.starts_with(static_cast<char>(Kind::recovery))) {
+    read_recovery(in, directory.recoveries.emplace_back());
+    known = key == directory_key(directory.recoveries.back().id);
+  } else if (key.starts_with(static_cast<char>(Kind::order))) {
+    read_order(in, directory.orders.emplace_back());
+    known = key == directory_key(directory.orders.back().id);
+  } else {
+    known = false;
+  }
+  if (!in.finished() || !known) {
+    return base::fail(base::ErrorCode::malformed, "record of the directory");
+  }
+  return {};
+}
+
+void sort_directory(model::Directory& directory) {
+  std::ranges::sort(directory.keyspaces, {}, &model::KeyspaceRecord::id);
+  std::ranges::sort(directory.shards, {}, [](const model::ShardRecord& shard) {
+    return std::tie(shard.bounds.keyspace, shard.bounds.lower);
+  });
+  std::ranges::sort(directory.nodes, {}, &model::NodeRecord::id);
+  std::ranges::sort(directory.recoveries, {}, &model::RecoveryRecord::id);
+  std::ranges::sort(directory.orders, {}, &model::OrderRecord::id);
+}
+
+void encode_bounds(const model::ShardBounds& bounds, std::string& out) {
+  base::Writer writer(out);
+  writer.u8(kDirectoryFormat);
+  write_bounds(bounds, writer);
+}
+
+base::Result<model::ShardBounds> decode_bounds(base::ByteView encoded) {
+  base::Reader in(encoded);
+  const std::uint8_t version = in.u8();
+  if (in.ok() && version != kDirectoryFormat) {
+    return base::fail(base::ErrorCode::format_unknown, "bounds of a shard");
+  }
+  model::ShardBounds bounds;
+  read_bounds(in, bounds);
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::malformed, "bounds of a shard");
+  }
+  return bounds;
+}
+
+}  // namespace ostraka::codec

@@ -1,0 +1,48 @@
+#include "codec/cluster/position.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace ostraka::codec {
+namespace {
+
+using model::Partition;
+
+// Values of CLUSTER KEYSLOT of Redis 7.0.
+TEST(Position, SlotsAreThoseOfRedisCluster) {
+  EXPECT_EQ(slot_of("123456789"), 12739);
+  EXPECT_EQ(slot_of("foo"), 12182);
+  EXPECT_EQ(slot_of(""), 0);
+  EXPECT_EQ(slot_of("{foo}bar"), slot_of("foo"));
+  EXPECT_EQ(slot_of("a{foo}{bar}"), slot_of("foo"));
+  EXPECT_EQ(tag_of("foo{}{bar}"), "foo{}{bar}");
+  EXPECT_EQ(tag_of("foo{{bar}}zap"), "{bar");
+  EXPECT_EQ(tag_of("foo{bar"), "foo{bar");
+}
+
+TEST(Position, OrdersBySlotThenKey) {
+  std::string position;
+  append_position(position, Partition::slots, "foo");
+  EXPECT_EQ(position, slot_begin(12182) + "foo");
+  EXPECT_LT(position, slot_begin(12183));
+  EXPECT_EQ(key_at(Partition::slots, position), "foo");
+  EXPECT_EQ(slot_begin(kSlots), "");
+  position.clear();
+  append_position(position, Partition::range, "foo");
+  EXPECT_EQ(position, "foo");
+}
+
+TEST(Position, WhatStaysTogether) {
+  EXPECT_TRUE(stay_together(Partition::whole, "a", "b"));
+  EXPECT_FALSE(stay_together(Partition::slots, "a", "b"));
+  EXPECT_TRUE(stay_together(Partition::slots, "x{a}", "{a}y"));
+  EXPECT_FALSE(stay_together(Partition::range, "x{a}", "{a}y"));
+  EXPECT_TRUE(stay_together(Partition::range, "{a}x", "{a}y"));
+  EXPECT_FALSE(stay_together(Partition::range, "{}x", "{}y"));
+  EXPECT_FALSE(stay_together(Partition::range, "{a}x", "{ab}y"));
+  EXPECT_TRUE(stay_together(Partition::range, "a", "a"));
+}
+
+}  // namespace
+}  // namespace ostraka::codec

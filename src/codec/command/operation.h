@@ -1,0 +1,109 @@
+// Operations on keys and the commands made of them: the language between gateways, the log and the
+// state machine.
+//
+// A command is a list of operations applied atomically. A gateway encodes it once (CommandBuilder);
+// the very same bytes are forwarded to the leader, written to the log and applied. Formats:
+// docs/formats/command.md.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "codec/command/op_code.h"
+#include "model/ids.h"
+
+#include <cstdint>
+#include <string>
+
+namespace ostraka::codec {
+
+[[nodiscard]] constexpr bool is_read(OpCode code) { return static_cast<std::uint8_t>(code) < 100; }
+// False for numbers that this version does not know: apply stops, never guesses.
+[[nodiscard]] bool is_known(std::uint8_t code);
+
+inline constexpr std::uint32_t kSetIfAbsent = 1;      // NX
+inline constexpr std::uint32_t kSetIfPresent = 2;     // XX
+inline constexpr std::uint32_t kSetGet = 4;           // GET
+inline constexpr std::uint32_t kSetKeepDeadline = 8;  // KEEPTTL
+inline constexpr std::uint32_t kExpireIfNone = 1;     // NX
+inline constexpr std::uint32_t kExpireIfSome = 2;     // XX
+inline constexpr std::uint32_t kExpireIfGreater = 4;  // GT
+inline constexpr std::uint32_t kExpireIfLess = 8;     // LT
+inline constexpr std::uint32_t kGetExpireSet = 1;
+inline constexpr std::uint32_t kGetExpirePersist = 2;
+inline constexpr std::uint32_t kRenameIfAbsent = 1;
+inline constexpr std::uint32_t kCopyReplace = 1;
+inline constexpr std::uint32_t kCopyMove = 2;  // the source is removed
+inline constexpr std::uint32_t kScriptEnded = 1;
+inline constexpr std::uint32_t kScriptMetClaim = 2;
+inline constexpr std::uint32_t kScriptFollows = 4;
+inline constexpr std::uint32_t kScriptSpreads = 8;  // it has used a key of another shard
+inline constexpr std::uint32_t kRefuseAbsent = 16;
+inline constexpr std::uint32_t kScanWithValues = 1;
+inline constexpr std::uint32_t kScanOfType = 2;  // number2 = DataType: other keys are passed over
+
+// One operation; every member has an initializer so that designated initializers may leave it out.
+// Views point into the encoded command or into the caller's memory.
+struct Operation {
+  OpCode code = OpCode::touch;
+  model::KeyspaceId keyspace = {};
+  model::KeyspaceId keyspace2 = {};  // copy only; none = the same
+  std::uint32_t flags = 0;
+  std::int64_t number = 0;
+  std::int64_t number2 = 0;
+  std::int64_t deadline_ms = 0;  // ms since 1970 by log time, 0 = none; *_for, *_in: from now on
+  base::ByteView key = {};
+  base::ByteView key2 = {};
+  base::ByteView value = {};
+};
+
+// Builds one encoded command in a string that it owns; take() hands it over.
+class CommandBuilder {
+ public:
+  // A command whose operations are all reads is a read command; mixing makes it a write command
+  // (reads inside see the writes before them).
+  void add(const Operation& operation);
+  // The operations of a command that is well formed, without looking at them: is_read_only() does
+  // not count them. Behind a first one.
+  void add_all(base::ByteView command);
+  [[nodiscard]] std::size_t operation_count() const { return count_; }
+  [[nodiscard]] bool is_read_only() const { return read_only_; }
+  [[nodiscard]] std::size_t bytes() const { return body_.size(); }
+  // The encoded command; the builder is empty afterwards.
+  [[nodiscard]] std::string take();
+
+ private:
+  std::string body_;
+  std::uint32_t count_ = 0;
+  bool read_only_ = true;
+};
+
+// The keyspace of the first operation, whatever the length of the command; none when there is none.
+[[nodiscard]] model::KeyspaceId first_keyspace(base::ByteView command);
+
+// Whether the command is this operation alone, judged by its first bytes.
+[[nodiscard]] constexpr bool is_only(base::ByteView command, OpCode code) {
+  return command.size() > 2 && command[1] == 1 &&
+         static_cast<std::uint8_t>(command[2]) == static_cast<std::uint8_t>(code);
+}
+
+// True when nothing in the command can make the data grow: removals, guards and reads only.
+[[nodiscard]] bool only_removes(base::ByteView command);
+
+// Walks an encoded command. Malformed input ends the walk with an error; never reads beyond the
+// view.
+class CommandReader {
+ public:
+  explicit CommandReader(base::ByteView encoded);
+  [[nodiscard]] std::uint32_t operation_count() const { return count_; }
+  // The next operation; false at the end. Errors: malformed, format_unknown (an unknown code or
+  // version).
+  [[nodiscard]] base::Result<bool> next(Operation& operation);
+
+ private:
+  base::Reader in_;
+  std::uint32_t count_ = 0;
+  std::uint32_t given_ = 0;
+  bool version_known_ = false;
+};
+
+}  // namespace ostraka::codec

@@ -1,0 +1,66 @@
+#include "codec/leaderless/backup_rows.h"
+
+#include <utility>
+
+namespace ostraka::codec {
+namespace {
+
+constexpr std::uint8_t kGatheredKeyFormat = 1;
+
+}  // namespace
+
+std::string encode(const GatheredKey& key) {
+  std::string encoded;
+  base::Writer out(encoded);
+  out.u8(kGatheredKeyFormat);
+  out.varint(static_cast<std::uint64_t>(key.deadline_ms));
+  for (const std::string& value : key.values) {
+    out.bytes(value);
+  }
+  return encoded;
+}
+
+std::optional<GatheredKey> decode_gathered_key(base::ByteView encoded) {
+  base::Reader in(encoded);
+  if (in.u8() != kGatheredKeyFormat) {
+    return std::nullopt;
+  }
+  GatheredKey key{.deadline_ms = static_cast<std::int64_t>(in.varint())};
+  while (in.remaining() > 0) {
+    key.values.emplace_back(in.bytes());
+  }
+  return in.ok() && key.deadline_ms >= 0 && !key.values.empty() ? std::optional(std::move(key))
+                                                                : std::nullopt;
+}
+
+void write_gathered_rows(const GatheredRows& gathered, ResultWriter& out) {
+  out.array(static_cast<std::uint32_t>(gathered.absent.size()));
+  for (const std::string& name : gathered.absent) {
+    out.bytes(name);
+  }
+  write_past_rows(gathered.rows, out);
+}
+
+std::optional<GatheredRows> read_gathered_rows(base::ByteView results) {
+  ResultReader reader(results);
+  ResultValue names;
+  if (!reader.take(names) || names.kind != ValueKind::array) {
+    return std::nullopt;
+  }
+  GatheredRows gathered;
+  for (std::int64_t left = names.integer; left > 0; --left) {
+    ResultValue name;
+    if (!reader.take(name) || name.kind != ValueKind::bytes) {
+      return std::nullopt;
+    }
+    gathered.absent.emplace_back(name.bytes);
+  }
+  const auto rows = read_past_rows(results.substr(results.size() - reader.remaining()));
+  if (!rows.has_value()) {
+    return std::nullopt;
+  }
+  gathered.rows = *rows;
+  return gathered;
+}
+
+}  // namespace ostraka::codec

@@ -1,0 +1,225 @@
+#include "engine_rocksdb/memtable/run_memtable.h"
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "engine_rocksdb/memtable/merging_iterator.h"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <cstdlib>
+#include <cstring>
+#include <memory>
+#include <mutex>
+#include <new>
+#include <utility>
+#include <vector>
+
+namespace ostraka::engine_rocksdb {
+namespace {
+
+constexpr std::size_t kBytesPerBucket = 256;
+// Bounds what an iterator copies. Shorter runs are merged while nobody reads them.
+constexpr std::size_t kRunMax = 4096;
+
+struct Free {
+  void operator()(const char** memory) const { std::free(static_cast<void*>(memory)); }
+};
+
+// Frees the memory of the object that it is a base of, when all else of that is destroyed.
+class OwnMemory {
+ public:
+  explicit OwnMemory(void* memory) : memory_(memory) {}
+  OwnMemory(const OwnMemory&) = delete;
+  OwnMemory& operator=(const OwnMemory&) = delete;
+
+ protected:
+  ~OwnMemory() { ::operator delete(memory_); }
+
+ private:
+  void* const memory_;
+};
+
+// An iterator that is asked for with an arena: RocksDB destroys it in place and leaves its memory
+// to the arena. What an arena is stands in no public header, so the memory is the iterator's own.
+class PlacedMerge final : private OwnMemory, public RunMerge {
+ public:
+  PlacedMerge(void* memory, const rocksdb::MemTableRep::KeyComparator& compare,
+              std::vector<std::shared_ptr<const Run>> runs)
+      : OwnMemory(memory), RunMerge(compare, std::move(runs)) {}
+  static PlacedMerge* make(const rocksdb::MemTableRep::KeyComparator& compare,
+                           std::vector<std::shared_ptr<const Run>> runs) {
+    void* const memory = ::operator new(sizeof(PlacedMerge));
+    return std::construct_at(static_cast<PlacedMerge*>(memory), memory, compare, std::move(runs));
+  }
+};
+
+class RunTable final : public rocksdb::MemTableRep {
+ public:
+  RunTable(const KeyComparator& compare, rocksdb::Allocator* allocator, std::size_t buckets)
+      : rocksdb::MemTableRep(allocator),
+        compare_(compare),
+        // Zeroes that take no memory before they are used.
+        buckets_(static_cast<const char**>(std::calloc(buckets, sizeof(const char*)))),
+        mask_(buckets - 1) {
+    OSTRAKA_ASSERT(buckets_ != nullptr, "memory for a hash table");
+  }
+
+  // Before each entry lies the one that was first in its bucket.
+  rocksdb::KeyHandle Allocate(std::size_t bytes, char** buffer) override {
+    char* raw = nullptr;
+    MemTableRep::Allocate(bytes + 2 * sizeof(const char*) - 1, &raw);
+    const std::size_t misaligned = std::bit_cast<std::uintptr_t>(raw) % alignof(const char*);
+    *buffer = raw + (misaligned == 0 ? 0 : alignof(const char*) - misaligned) + sizeof(const char*);
+    return *buffer;
+  }
+
+  void Insert(rocksdb::KeyHandle handle) override {
+    const auto* const entry = static_cast<const char*>(handle);
+    const std::atomic_ref<const char*> first = bucket(UserKey(entry));
+    const char* const next = first.load(std::memory_order_relaxed);
+    std::memcpy(static_cast<char*>(handle) - sizeof next, static_cast<const void*>(&next),
+                sizeof next);
+    first.store(entry, std::memory_order_release);
+    entries_.fetch_add(1, std::memory_order_relaxed);
+    const std::scoped_lock lock(mutex_);
+    if (!open_.empty() && (open_.size() == kRunMax || compare_(open_.back(), entry) > 0)) {
+      seal();
+    }
+    open_.push_back(entry);
+  }
+
+  [[nodiscard]] bool Contains(const char* key) const override {
+    const char* entry = first_of(UserKey(key));
+    while (entry != nullptr && compare_(entry, key) != 0) {
+      entry = next_of(entry);
+    }
+    return entry != nullptr;
+  }
+
+  [[nodiscard]] std::size_t ApproximateMemoryUsage() override {
+    const std::size_t entries = entries_.load(std::memory_order_relaxed);
+    return entries == 0 ? 0 : (entries + mask_ + 1) * sizeof(const char*);
+  }
+
+  [[nodiscard]] Iterator* GetIterator(rocksdb::Arena* arena) override {
+    if (arena == nullptr) {
+      return std::make_unique<RunMerge>(compare_, runs()).release();
+    }
+    return PlacedMerge::make(compare_, runs());
+  }
+
+  // What a key looks like is RocksDB's secret, so its own Get() does the reading. It asks for an
+  // iterator and, in 7.8.3 and 9.10, never deletes that. The one that it is given lies here and has
+  // nothing to release, so that it is right with a version that does, too.
+  void Get(const rocksdb::LookupKey& key, void* argument,
+           bool (*callback)(void* argument, const char* entry)) override {
+    alignas(Versions) std::array<std::byte, sizeof(Versions)> place;
+    reading_ = std::construct_at(reinterpret_cast<Versions*>(place.data()), *this);
+    MemTableRep::Get(key, argument, callback);
+    reading_ = nullptr;
+  }
+  [[nodiscard]] Iterator* GetDynamicPrefixIterator(rocksdb::Arena* arena) override {
+    return reading_ != nullptr ? reading_ : GetIterator(arena);
+  }
+
+ private:
+  // The entries of one key, the latest first.
+  class Versions final : public Iterator {
+   public:
+    explicit Versions(const RunTable& table) : table_(table) {}
+    static void operator delete(void* /*place*/) {}
+    [[nodiscard]] bool Valid() const override { return entry_ != nullptr; }
+    [[nodiscard]] const char* key() const override { return entry_; }
+    void Next() override { find(table_.UserKey(entry_), table_.next_of(entry_)); }
+    void Seek(const rocksdb::Slice& internal_key, const char* /*memtable_key*/) override {
+      const rocksdb::Slice user_key(internal_key.data(), internal_key.size() - kSequenceBytes);
+      find(user_key, table_.first_of(user_key));
+      while (entry_ != nullptr && table_.compare_(entry_, internal_key) < 0) {
+        Next();  // later than the reader's snapshot
+      }
+    }
+    void Prev() override { OSTRAKA_UNREACHABLE("the versions of a key are read forwards"); }
+    void SeekForPrev(const rocksdb::Slice& /*key*/, const char* /*memtable_key*/) override {
+      OSTRAKA_UNREACHABLE("the versions of a key are read forwards");
+    }
+    void SeekToFirst() override { OSTRAKA_UNREACHABLE("versions belong to a key"); }
+    void SeekToLast() override { OSTRAKA_UNREACHABLE("versions belong to a key"); }
+
+   private:
+    void find(const rocksdb::Slice& user_key, const char* from) {
+      entry_ = from;
+      while (entry_ != nullptr && table_.UserKey(entry_) != user_key) {
+        entry_ = table_.next_of(entry_);
+      }
+    }
+
+    const RunTable& table_;
+    const char* entry_ = nullptr;
+  };
+
+  [[nodiscard]] std::atomic_ref<const char*> bucket(const rocksdb::Slice& user_key) const {
+    return std::atomic_ref(buckets_[base::hash64({user_key.data(), user_key.size()}) & mask_]);
+  }
+  [[nodiscard]] const char* first_of(const rocksdb::Slice& user_key) const {
+    return bucket(user_key).load(std::memory_order_acquire);
+  }
+  [[nodiscard]] static const char* next_of(const char* entry) {
+    const char* next = nullptr;
+    std::memcpy(static_cast<void*>(&next), entry - sizeof next, sizeof next);
+    return next;
+  }
+
+  // All of them; the open one as it is now.
+  [[nodiscard]] std::vector<std::shared_ptr<const Run>> runs() {
+    const std::scoped_lock lock(mutex_);
+    std::vector<std::shared_ptr<const Run>> all = sealed_;
+    if (!open_.empty()) {
+      all.push_back(std::make_shared<const Run>(open_));
+    }
+    return all;
+  }
+
+  // Requires the lock. Entries in no order make runs of one; merged with their equals, each is
+  // moved a logarithmic number of times, and few runs are left for the iterators.
+  void seal() {
+    Run run = std::exchange(open_, {});
+    while (!sealed_.empty() && sealed_.back()->size() <= 2 * run.size() &&
+           sealed_.back()->size() + run.size() <= kRunMax) {
+      Run merged(sealed_.back()->size() + run.size());
+      std::ranges::merge(*sealed_.back(), run, merged.begin(),
+                         [this](const char* a, const char* b) { return compare_(a, b) < 0; });
+      run = std::move(merged);
+      sealed_.pop_back();
+    }
+    sealed_.push_back(std::make_shared<const Run>(std::move(run)));
+  }
+
+  static thread_local Versions* reading_;  // of the Get() that runs on this thread
+
+  const KeyComparator& compare_;
+  const std::unique_ptr<const char*[], Free> buckets_;
+  const std::size_t mask_;
+  std::atomic<std::size_t> entries_ = 0;
+  std::mutex mutex_;  // the two below
+  std::vector<std::shared_ptr<const Run>> sealed_;
+  Run open_;
+};
+
+thread_local RunTable::Versions* RunTable::reading_ = nullptr;
+
+}  // namespace
+
+RunTableFactory::RunTableFactory(std::size_t table_bytes)
+    : buckets_(std::bit_ceil(table_bytes / kBytesPerBucket + 1)) {}
+
+rocksdb::MemTableRep* RunTableFactory::CreateMemTableRep(
+    const rocksdb::MemTableRep::KeyComparator& compare, rocksdb::Allocator* allocator,
+    const rocksdb::SliceTransform* /*transform*/, rocksdb::Logger* /*logger*/) {
+  return std::make_unique<RunTable>(compare, allocator, buckets_).release();
+}
+
+}  // namespace ostraka::engine_rocksdb

@@ -1,0 +1,206 @@
+// ACL: the users of this node's file, and what they were refused.
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/acl/command_permissions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::RespWriter;
+
+constexpr std::int64_t kEntriesByDefault = 10;
+constexpr std::int64_t kPasswordBits = 256;
+constexpr std::int64_t kPasswordBitsMax = 4096;
+
+// As it is for those who ask: the default user may have the password of the node.
+auth::User shown(const ServerContext& server, const auth::User& user) {
+  auth::User out = user;
+  if (!user.is_from_file && !server.options.password.empty()) {
+    out.needs_no_password = false;
+    out.passwords = {auth::password_hash(server.options.password)};
+  }
+  return out;
+}
+
+std::string unknown_user(base::ByteView name) {
+  return fmt::format("ERR User '{}' not found", name.substr(0, auth::Denials::kTextBytesMax));
+}
+
+void write_denial(const auth::Denial& denial, base::Instant now, RespWriter& reply) {
+  reply.map(7);
+  reply.bulk("count");
+  reply.integer(static_cast<std::int64_t>(denial.count));
+  reply.bulk("reason");
+  reply.bulk(denial.reason);
+  reply.bulk("context");
+  reply.bulk(denial.context);
+  reply.bulk("object");
+  reply.bulk(denial.object);
+  reply.bulk("username");
+  reply.bulk(denial.user);
+  reply.bulk("age-seconds");
+  reply.bulk(fmt::format("{:.3f}", static_cast<double>((now - denial.at).as_milliseconds()) / 1e3));
+  reply.bulk("client-info");
+  reply.bulk(denial.client);
+}
+
+}  // namespace
+
+void answer_acl_cat(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
+  if (words.size() > 3) {
+    reply.error(wrong_subcommand(words));
+    return;
+  }
+  if (words.size() == 2) {
+    const auto categories = all_categories();
+    reply.array(categories.size());
+    for (const std::string_view category : categories) {
+      reply.bulk(category.substr(1));
+    }
+    return;
+  }
+  std::vector<std::string_view> names;
+  for (const CommandSpec& spec : all_commands()) {
+    const auto categories = categories_of(spec);
+    if (std::ranges::any_of(categories, [&](std::string_view category) {
+          return equals_ignoring_case(category.substr(1), words[2]);
+        })) {
+      names.push_back(spec.name);
+    }
+  }
+  if (names.empty()) {
+    reply.error(fmt::format("ERR Unknown category '{}'", words[2].substr(0, 64)));
+    return;
+  }
+  reply.array(names.size());
+  for (const std::string_view name : names) {
+    reply.bulk(name);
+  }
+}
+
+void answer_acl_dryrun(LocalContext& context, Arguments words, RespWriter& reply) {
+  const auto user = context.server.users().find(words[2]);
+  const Arguments command = words.subspan(3);
+  const CommandSpec* const spec = find_called(command);
+  if (user == nullptr) {
+    reply.error(unknown_user(words[2]));
+  } else if (spec == nullptr) {
+    reply.error(fmt::format("ERR Command '{}' not found", command[0].substr(0, 64)));
+  } else if (!arity_matches(*spec, command.size())) {
+    reply.error(wrong_arity(spec->name));
+  } else if (const auth::MissingRight missing = missing_right(*user, *spec, command); missing.any) {
+    reply.bulk(refusal_when_tried(missing));
+  } else {
+    reply.simple("OK");
+  }
+}
+
+void answer_acl_genpass(LocalContext& context, Arguments words, RespWriter& reply) {
+  const auto bits =
+      words.size() == 2 ? std::optional(kPasswordBits) : codec::parse_resp_integer(words[2]);
+  if (words.size() > 3 || !bits || *bits < 1 || *bits > kPasswordBitsMax) {
+    reply.error(
+        "ERR ACL GENPASS argument must be the number of bits for the output password, a positive "
+        "number up to 4096");
+    return;
+  }
+  if (!context.server.options.draw_secret) {
+    reply.error("ERR this node makes no passwords");
+    return;
+  }
+  const auto digits = static_cast<std::size_t>((*bits + 3) / 4);
+  const std::string secret = context.server.options.draw_secret((digits + 1) / 2);
+  std::string text;
+  for (const char byte : secret) {
+    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  }
+  reply.bulk(std::string_view(text).substr(0, digits));
+}
+
+void answer_acl_getuser(LocalContext& context, Arguments words, RespWriter& reply) {
+  const auto found = context.server.users().find(words[2]);
+  if (found == nullptr) {
+    reply.null();
+    return;
+  }
+  const auth::User user = shown(context.server, *found);
+  reply.map(6);
+  reply.bulk("flags");
+  reply.set(user.needs_no_password ? 2 : 1);
+  reply.simple(user.is_on ? "on" : "off");
+  if (user.needs_no_password) {
+    reply.simple("nopass");
+  }
+  reply.bulk("passwords");
+  reply.array(user.passwords.size());
+  for (const std::string& hash : user.passwords) {
+    reply.bulk(hash);
+  }
+  reply.bulk("commands");
+  reply.bulk(fmt::format("{}", fmt::join(user.command_rules, " ")));
+  reply.bulk("keys");
+  reply.bulk(auth::keys_of(user));
+  reply.bulk("channels");
+  reply.bulk(auth::channels_of(user));
+  reply.bulk("selectors");
+  reply.array(0);
+}
+
+void answer_acl_list(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  const auth::Users::ByName& users = context.server.users().all();
+  reply.array(users.size());
+  for (const auto& [name, user] : users) {
+    reply.bulk(auth::describe_user(shown(context.server, *user)));
+  }
+}
+
+void answer_acl_log(LocalContext& context, Arguments words, RespWriter& reply) {
+  auth::Denials& denials = context.server.denials;
+  if (words.size() == 3 && equals_ignoring_case(words[2], "reset")) {
+    denials.clear();
+    reply.simple("OK");
+    return;
+  }
+  const auto count =
+      words.size() == 2 ? std::optional(kEntriesByDefault) : codec::parse_resp_integer(words[2]);
+  if (words.size() > 3 || !count) {
+    reply.error(words.size() > 3 ? wrong_subcommand(words) : std::string(text::kNotInteger));
+    return;
+  }
+  const auto shown_entries = std::min(denials.entries().size(),
+                                      static_cast<std::size_t>(std::max<std::int64_t>(*count, 0)));
+  const base::Instant now = context.server.executor.now();
+  reply.array(shown_entries);
+  for (std::size_t i = 0; i < shown_entries; ++i) {
+    write_denial(denials.entries()[i], now, reply);
+  }
+}
+
+void answer_acl_users(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  const auth::Users::ByName& users = context.server.users().all();
+  reply.array(users.size());
+  for (const auto& [name, user] : users) {
+    reply.bulk(name);
+  }
+}
+
+void answer_acl_whoami(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  reply.bulk(user_name_of(context.client));
+}
+
+// A change by command would be known to one node only, and forgotten when that restarts.
+void refuse_acl_change(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
+  reply.error(
+      "ERR users stand in the file of --aclfile: change it on every node, then send SIGHUP to "
+      "ostraka");
+}
+
+}  // namespace ostraka::gateway::resp

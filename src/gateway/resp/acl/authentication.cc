@@ -1,0 +1,90 @@
+#include "gateway/resp/acl/authentication.h"
+
+#include "gateway/auth/permissions.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/acl/command_permissions.h"
+
+#include <algorithm>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+void note(ServerContext& server, const ClientState& client, auth::Denial denial) {
+  denial.context = client.transaction.active ? "multi" : "toplevel";
+  denial.at = server.executor.now();
+  denial.client = describe_client(client, denial.at);
+  server.denials.add(std::move(denial));
+}
+
+}  // namespace
+
+bool default_user_logs_in(const ServerContext& server) {
+  const auto user = server.users().find(auth::kDefaultUser);
+  return user->is_from_file ? !user->is_on || !user->needs_no_password
+                            : !server.options.password.empty();
+}
+
+void become_default_user(const ServerContext& server, ClientState& client) {
+  client.user = server.users().find(auth::kDefaultUser);
+  client.authenticated = !default_user_logs_in(server);
+}
+
+bool log_in(ServerContext& server, ClientState& client, base::ByteView user,
+            base::ByteView password, std::string_view command) {
+  auto found = server.users().find(user);
+  if (found == nullptr || !found->is_on ||
+      !auth::is_password_of(*found, server.options.password, password)) {
+    note(server, client,
+         {.reason = "auth",
+          .context = {},
+          .object = std::string(command),
+          .user = std::string(user),
+          .client = {},
+          .at = {}});
+    return false;
+  }
+  client.user = std::move(found);
+  client.authenticated = true;
+  return true;
+}
+
+std::string_view user_name_of(const ClientState& client) {
+  return client.user == nullptr ? auth::kDefaultUser : std::string_view(client.user->name);
+}
+
+std::string refusal_of_rights(ServerContext& server, const ClientState& client,
+                              const CommandSpec& spec, Arguments words) {
+  const auth::MissingRight missing = missing_right(*client.user, spec, words);
+  if (!missing.any) {
+    return {};
+  }
+  note(server, client,
+       {.reason = auth::name_of(missing.right),
+        .context = {},
+        .object = std::string(missing.object),
+        .user = client.user->name,
+        .client = {},
+        .at = {}});
+  return refusal_to_client(missing);
+}
+
+bool may_stay_connected(const ServerContext& server, ClientState& client) {
+  const std::uint64_t version = server.users().version();
+  if (client.user == nullptr || client.rights_seen == version) {
+    return true;
+  }
+  client.rights_seen = version;
+  if (client.user->is_removed || client.user->has_all_channels) {
+    return !client.user->is_removed;  // there may be a million subscriptions
+  }
+  using codec::ChannelKind;
+  return std::ranges::all_of(
+      std::array{ChannelKind::channel, ChannelKind::pattern, ChannelKind::shard},
+      [&client](ChannelKind kind) {
+        return std::ranges::all_of(client.subscriptions.of(kind), [&](const std::string& name) {
+          return auth::may_listen(*client.user, name, kind == ChannelKind::pattern);
+        });
+      });
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,296 @@
+// OSTRAKA.BACKUP: the questions of `ostraka backup`, each an operation or two on the past of the
+// shards. The tool puts them together: docs/formats/backup.md.
+#include "codec/cluster/directory.h"
+#include "codec/leaderless/backup_rows.h"
+#include "codec/txn/mvcc.h"
+#include "codec/resp/resp_number.h"
+#include "codec/command/result_value.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/job.h"
+#include "gateway/resp/backup/restore_note.h"
+
+#include <limits>
+#include <string>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// The identifier of a cluster follows from names and addresses, which a restored one may have
+// again.
+constexpr base::ByteView kIdentityKey = "identity";
+constexpr std::size_t kIdentityBytes = 32;
+constexpr std::size_t kRestoringBytesMax = 1024;
+constexpr std::int64_t kKeyspacesPerCall = 1000;
+constexpr std::int64_t kBackupLeaseMsMax = std::int64_t{24} * 3600 * 1000;
+
+std::string_view refusal_of_backup(const ServerContext& server, const ClientState& client) {
+  if (!client.user->has_all_keys) {
+    return "NOPERM a backup has all keys, and this user has no permissions to access all of them";
+  }
+  if (server.options.cluster != nullptr) {
+    return "ERR a backup is made and restored at a node's --redis address, not at one of Redis "
+           "Cluster";
+  }
+  if (server.info.cluster_version() < model::kClusterVersionPast) {
+    return refusal_of_version(
+        server, "ERR no backups until every node runs this release and the cluster version is 3");
+  }
+  // Else a keyspace that this node has not heard of yet would count as dropped.
+  return server.router.knows_databases() ? std::string_view() : text::kDatabaseEarly;
+}
+
+// Of those that are not negative.
+std::optional<std::int64_t> backup_number(base::ByteView word) {
+  const std::optional<std::int64_t> number = codec::parse_resp_integer(word);
+  return number.has_value() && *number >= 0 ? number : std::nullopt;
+}
+
+// The home shard, or a keyspace beside it.
+std::optional<model::KeyspaceId> backup_part(base::ByteView word) {
+  const std::int64_t number = backup_number(word).value_or(0);
+  const model::KeyspaceId id(static_cast<std::uint32_t>(number));
+  const bool is_one = number == id.value() && (id == keyspace_of(0) || model::is_partitioned(id));
+  return is_one ? std::optional(id) : std::nullopt;
+}
+
+class BackupJob final : public Job {
+ public:
+  JobNext start(JobContext& context, Arguments words) override {
+    std::string_view refusal = refusal_of_backup(context.server, context.client);
+    if (refusal.empty() && !ask(context, words[1], words.subspan(2))) {
+      refusal = text::kSyntax;
+    }
+    if (!refusal.empty()) {
+      static_cast<void>(context.call.take());
+      context.reply.error(refusal);
+      return JobNext::done;
+    }
+    return JobNext::call;
+  }
+
+  JobNext resume(JobContext& context, base::ByteView results) override {
+    if (const std::optional<base::Error> error = codec::error_of_past(results)) {
+      context.reply.error(error_reply(*error, Effect::read_only));
+    } else if (const auto failure = codec::sole_failure(results)) {
+      context.reply.error(failure_reply(static_cast<codec::Failure>(failure->integer)));
+    } else if (!(this->*answer_)(context, results)) {
+      context.reply.error(text::kBadResults);
+    }
+    return context.call.operation_count() > 0 ? JobNext::call : JobNext::done;
+  }
+
+  bool needs_latest() const override { return true; }
+
+ private:
+  // False: no such question.
+  bool ask(JobContext& context, base::ByteView question, Arguments arguments) {
+    const auto is = [&](std::string_view name, std::size_t least, std::size_t most) {
+      return equals_ignoring_case(question, name) && arguments.size() >= least &&
+             arguments.size() <= most;
+    };
+    constexpr std::size_t kAny = std::numeric_limits<std::size_t>::max();
+    if (is("identity", 0, 0)) {
+      return ask_identity(context);
+    }
+    if (is("restoring", 0, 1)) {
+      return ask_restoring(context.call, arguments);
+    }
+    if (is("history", 0, 0)) {
+      answer_ = &BackupJob::answer_history;
+      context.call.add({.code = codec::OpCode::past_status, .keyspace = keyspace_of(0)});
+      return true;
+    }
+    if (is("keyspaces", 1, 1)) {
+      moment_ = backup_number(arguments[0]).value_or(-1);
+      ask_keyspaces(context.call, codec::directory_key(model::KeyspaceId()));
+      return moment_ >= 0;
+    }
+    if (is("fix", 3, kAny)) {
+      return ask_moment(context.call, 0, {}, arguments);
+    }
+    if (is("force", 3, kAny)) {
+      return ask_moment(context.call, codec::kPastAnyDistance, {}, arguments);
+    }
+    if (is("renew", 4, kAny)) {
+      return backup_number(arguments[0]).has_value() &&
+             ask_moment(context.call, codec::kPastRenews, arguments[0], arguments.subspan(1));
+    }
+    if (is("gather", 3, 4)) {
+      return ask_gathered(context.call, arguments);
+    }
+    return is("rows", 5, 5) && ask_rows(context.call, arguments);
+  }
+
+  bool ask_identity(JobContext& context) {
+    const auto& draw_secret = context.server.options.draw_secret;
+    const std::string drawn =
+        auth::password_hash(draw_secret ? draw_secret(kIdentityBytes)
+                                        : std::to_string(context.server.prng.next()))
+            .substr(0, kIdentityBytes);
+    context.call.add({.code = codec::OpCode::set,
+                      .keyspace = kBackupKeyspace,
+                      .flags = codec::kSetIfAbsent,
+                      .key = kIdentityKey,
+                      .value = drawn});
+    context.call.add(
+        {.code = codec::OpCode::get, .keyspace = kBackupKeyspace, .key = kIdentityKey});
+    answer_ = &BackupJob::answer_text;
+    return true;
+  }
+
+  bool ask_restoring(codec::CommandBuilder& call, Arguments arguments) {
+    if (!arguments.empty()) {
+      call.add({.code = arguments[0].empty() ? codec::OpCode::remove : codec::OpCode::set,
+                .keyspace = kBackupKeyspace,
+                .key = kRestoringKey,
+                .value = arguments[0]});
+    }
+    call.add({.code = codec::OpCode::get, .keyspace = kBackupKeyspace, .key = kRestoringKey});
+    answer_ = &BackupJob::answer_text;
+    return arguments.empty() || arguments[0].size() <= kRestoringBytesMax;
+  }
+
+  void ask_keyspaces(codec::CommandBuilder& call, base::ByteView from) {
+    if (moment_ > 0) {
+      call.add(
+          {.code = codec::OpCode::as_of, .keyspace = model::kDirectoryKeyspace, .number = moment_});
+    }
+    call.add({.code = codec::OpCode::scan,
+              .keyspace = model::kDirectoryKeyspace,
+              .flags = codec::kScanWithValues,
+              .number = kKeyspacesPerCall,
+              .key = from,
+              .key2 = codec::directory_key(model::kPartitionedEnd)});
+    answer_ = &BackupJob::answer_keyspaces;
+  }
+
+  // With an `owner` no moment is fixed, and a lease of nothing ends its hold.
+  bool ask_moment(codec::CommandBuilder& call, std::uint32_t flags, base::ByteView owner,
+                  Arguments arguments) {
+    const std::int64_t lease_ms = backup_number(arguments[0]).value_or(-1);
+    for (std::size_t i = 1; i + 1 < arguments.size(); i += 2) {
+      const std::optional<model::KeyspaceId> part = backup_part(arguments[i]);
+      const std::optional<codec::Moment> from = backup_number(arguments[i + 1]);
+      if (!part.has_value() || !from.has_value()) {
+        return false;
+      }
+      call.add({.code = codec::OpCode::fix_moment,
+                .keyspace = *part,
+                .flags = flags,
+                .number = lease_ms,
+                .number2 = *from,
+                .key2 = owner});
+    }
+    answer_ = &BackupJob::answer_moment;
+    return lease_ms >= (owner.empty() ? 1 : 0) && lease_ms <= kBackupLeaseMsMax &&
+           arguments.size() % 2 == 1;
+  }
+
+  bool ask_rows(codec::CommandBuilder& call, Arguments arguments) {
+    const std::optional<model::KeyspaceId> part = backup_part(arguments[0]);
+    const codec::Moment moment = backup_number(arguments[1]).value_or(0);
+    const codec::Moment from = backup_number(arguments[2]).value_or(0);
+    if (!part.has_value() || from == 0 || from > moment) {
+      return false;
+    }
+    call.add({.code = codec::OpCode::past_rows,
+              .keyspace = *part,
+              .number = moment,
+              .number2 = from,
+              .key = arguments[3],
+              .key2 = arguments[4]});
+    answer_ = &BackupJob::answer_rows;
+    return true;
+  }
+
+  bool ask_gathered(codec::CommandBuilder& call, Arguments arguments) {
+    const std::optional<model::KeyspaceId> part = backup_part(arguments[0]);
+    const bool skips = equals_ignoring_case(arguments.back(), "skip") && arguments.size() == 4;
+    if (!part.has_value() || !model::is_partitioned(*part) || (!skips && arguments.size() == 4)) {
+      return false;
+    }
+    call.add({.code = codec::OpCode::past_rows,
+              .keyspace = *part,
+              .flags = skips ? codec::kGatherSkipsAbsent : 0,
+              .key = arguments[1],
+              .key2 = arguments[2]});
+    answer_ = &BackupJob::answer_rows;
+    return true;
+  }
+
+  // Each of these: false when the results are something else, and nothing was written.
+  bool answer_text(JobContext& context, base::ByteView results) {
+    codec::ResultReader reader(results);
+    codec::ResultValue last;
+    while (reader.remaining() > 0) {
+      if (!reader.take(last)) {
+        return false;
+      }
+    }
+    context.reply.bulk(last.kind == codec::ValueKind::bytes ? last.bytes : base::ByteView());
+    return true;
+  }
+
+  bool answer_history(JobContext& context, base::ByteView results) {
+    const std::optional<codec::PastStatus> status = codec::read_past_status(results);
+    if (status.has_value()) {
+      context.reply.integer(status->policy_ms);
+    }
+    return status.has_value();
+  }
+
+  bool answer_keyspaces(JobContext& context, base::ByteView results) {
+    codec::ResultReader reader(results);
+    codec::ResultValue value;
+    codec::ResultValue next;
+    if ((moment_ > 0 && !reader.take(value)) || !reader.take(value) || !reader.take(next) ||
+        !reader.take(value) || value.kind != codec::ValueKind::array) {
+      return false;
+    }
+    for (codec::ResultValue key; reader.take(key) && reader.take(value);) {
+      records_.emplace_back(value.bytes);
+    }
+    if (next.kind == codec::ValueKind::bytes) {
+      ask_keyspaces(context.call, next.bytes);
+      return true;
+    }
+    context.reply.array(records_.size());
+    for (const std::string& record : records_) {
+      context.reply.bulk(record);
+    }
+    return true;
+  }
+
+  bool answer_moment(JobContext& context, base::ByteView results) {
+    std::vector<codec::FixedMoment> all;
+    while (!results.empty()) {
+      const auto fixed = codec::read_fixed_moment(codec::take_value(results).value_or(""));
+      if (!fixed.has_value()) {
+        return false;
+      }
+      all.push_back(*fixed);
+    }
+    context.reply.array(2 * all.size());
+    for (const codec::FixedMoment& fixed : all) {
+      context.reply.integer(fixed.moment);
+      context.reply.integer(fixed.since);
+    }
+    return true;
+  }
+
+  bool answer_rows(JobContext& context, base::ByteView results) {
+    context.reply.bulk(results);
+    return true;
+  }
+
+  bool (BackupJob::*answer_)(JobContext&, base::ByteView) = nullptr;
+  codec::Moment moment_ = 0;          // as of which keyspaces are listed; 0: now
+  std::vector<std::string> records_;  // of them
+};
+
+}  // namespace
+
+std::unique_ptr<Job> make_backup_job() { return std::make_unique<BackupJob>(); }
+
+}  // namespace ostraka::gateway::resp

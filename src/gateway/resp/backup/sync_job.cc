@@ -1,0 +1,166 @@
+// REPLCONF and SYNC as `redis-cli --rdb` sends them: the file of databases 0 to 15 at one moment,
+// and no commands behind it.
+//
+// Its length is not known beforehand, so it ends with a random mark that was announced. Only a
+// whole file gets its checksum and that mark: after a failure the error is the last thing that is
+// sent.
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/job.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/script/stored_code.h"
+#include "kv/dump.h"
+#include "rdb/file.h"
+
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// Each keeps the engine from dropping what was overwritten since it began.
+constexpr std::uint32_t kDumpsMax = 2;
+
+std::string_view refusal_of_sync(const ServerContext& server, const ClientState& client) {
+  if (!client.sync.file_only || !client.sync.takes_mark) {
+    return "ERR 'sync' is refused to replicas: the log is not made of commands that they could "
+           "follow; `redis-cli --rdb FILE` of Redis 6.2 or later fetches a dump";
+  }
+  if (!client.user->has_all_keys && !client.sync.without_keys) {
+    return "NOPERM a dump has all keys, and this user has no permissions to access all of them";
+  }
+  if (server.moves.is_any_cut()) {
+    return "ERR one of databases 0 to 15 is cut into shards, and no node has all keys: use "
+           "`ostraka export` or `ostraka backup`";
+  }
+  if (server.options.cluster != nullptr || client.database.is_cut()) {
+    return "ERR a dump has databases 0 to 15 only: read a keyspace in shards with SCAN and DUMP";
+  }
+  if (server.dumps >= kDumpsMax) {
+    return "BUSY this node sends two dumps already: try again, or ask another node";
+  }
+  return {};
+}
+
+// A client that could guess it could store it as a value, and so end the file early.
+std::string draw_mark(ServerContext& server) {
+  constexpr std::size_t kMarkBytes = 40;
+  const auto& draw_secret = server.options.draw_secret;
+  return auth::password_hash(draw_secret ? draw_secret(kMarkBytes)
+                                         : std::to_string(server.prng.next()))
+      .substr(0, kMarkBytes);
+}
+
+class SyncJob final : public Job {
+ public:
+  ~SyncJob() override {
+    if (server_ != nullptr) {
+      --server_->dumps;
+    }
+  }
+
+  JobNext start(JobContext& context, Arguments /*words*/) override {
+    if (const std::string_view refusal = refusal_of_sync(context.server, context.client);
+        !refusal.empty()) {
+      context.reply.error(refusal);
+      return JobNext::done;
+    }
+    server_ = &context.server;
+    ++server_->dumps;
+    context.client.close_after_reply = true;
+    database_ = context.client.sync.without_keys ? kDatabases : 0;
+    return JobNext::more;
+  }
+
+  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
+    out_ = &context.reply.out();
+    const base::Result<JobNext> next = dump_ == nullptr ? begin() : go_on();
+    if (!next.has_value()) {
+      context.reply.error(error_reply(next.error(), Effect::read_only));
+    }
+    return next.value_or(JobNext::done);
+  }
+
+ private:
+  base::Result<JobNext> begin() {
+    const base::Instant now = server_->executor.now();
+    if (request_ == nullptr) {
+      OSTRAKA_ASSIGN(request_, server_->info.ask_for_dump());
+      deadline_ = now + server_->options.call_deadline;
+    }
+    base::Result<std::unique_ptr<kv::Dump>> taken = request_->take();
+    if (!taken.has_value() && now < deadline_) {
+      return JobNext::more;
+    }
+    OSTRAKA_ASSIGN(dump_, std::move(taken));
+    request_.reset();
+    OSTRAKA_ASSIGN(const auto libraries, libraries_in(*dump_));
+    mark_ = draw_mark(*server_);
+    out_->append("$EOF:" + mark_ + "\r\n");
+    // redis-cli writes over an old file without emptying it. With this, half of a new one spoils
+    // the old checksum even if it has the same keys.
+    OSTRAKA_TRY(file_.add_note("ostraka-log-index", std::to_string(dump_->index().value())));
+    for (const std::string& code : libraries) {
+      OSTRAKA_TRY(file_.add_library(code));
+    }
+    return JobNext::more;
+  }
+
+  base::Result<JobNext> go_on() {
+    if (database_ == kDatabases) {
+      OSTRAKA_TRY(file_.finish());
+      out_->append(mark_);
+      return JobNext::done;
+    }
+    OSTRAKA_ASSIGN(const bool has_more,
+                   dump_->write_more(keyspace_of(database_), database_, file_));
+    database_ += has_more ? 0 : 1;
+    return JobNext::more;
+  }
+
+  ServerContext* server_ = nullptr;  // once this counts among its dumps
+  std::unique_ptr<DumpRequest> request_;
+  base::Instant deadline_;  // of the request
+  std::unique_ptr<kv::Dump> dump_;
+  std::uint32_t database_ = 0;
+  std::string mark_;
+  std::string* out_ = nullptr;  // within resume()
+  rdb::FileWriter file_{[this](base::ByteView bytes) {
+    out_->append(bytes);
+    return base::Status();
+  }};
+};
+
+}  // namespace
+
+void answer_replconf(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  if (words.size() % 2 == 0) {
+    reply.error(text::kSyntax);
+    return;
+  }
+  SyncWishes wishes = context.client.sync;
+  for (std::size_t i = 1; i < words.size(); i += 2) {
+    const base::ByteView value = words[i + 1];
+    if (equals_ignoring_case(words[i], "capa")) {
+      wishes.takes_mark = wishes.takes_mark || equals_ignoring_case(value, "eof");
+    } else if (equals_ignoring_case(words[i], "rdb-only") && (value == "0" || value == "1")) {
+      wishes.file_only = value == "1";
+    } else if (equals_ignoring_case(words[i], "rdb-filter-only") &&
+               equals_ignoring_case(value, "functions")) {
+      wishes.without_keys = true;
+    } else {
+      reply.error(
+          fmt::format("ERR Unrecognized REPLCONF option: {}; a node takes no replicas, only "
+                      "what `redis-cli --rdb` and `--functions-rdb` send",
+                      words[i]));
+      return;
+    }
+  }
+  context.client.sync = wishes;
+  reply.simple("OK");
+}
+
+std::unique_ptr<Job> make_sync_job() { return std::make_unique<SyncJob>(); }
+
+}  // namespace ostraka::gateway::resp

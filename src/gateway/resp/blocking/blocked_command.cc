@@ -1,0 +1,388 @@
+#include "gateway/resp/blocking/blocked_command.h"
+
+#include "base/assert.h"
+#include "codec/types/collection.h"
+#include "codec/command/result_value.h"
+#include "gateway/resp/blocking/blocking_arguments.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/txn/transaction_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::OpCode;
+using codec::Operation;
+using codec::ResultReader;
+using codec::ResultValue;
+using codec::ValueKind;
+
+// After a refusal: the leader is full, or there is none.
+constexpr base::Duration kRest = base::Duration::milliseconds(50);
+
+codec::DataType type_for(CommandId id) {
+  if (reads_streams(id)) {
+    return codec::DataType::stream;
+  }
+  return spec_of(id).group == "sorted-set" ? codec::DataType::sorted_set : codec::DataType::list;
+}
+
+// The bytes of all values, arrays taken apart: a key, then what was taken of it.
+std::vector<base::ByteView> texts_in(base::ByteView results) {
+  std::vector<base::ByteView> texts;
+  ResultReader reader(results);
+  ResultValue value;
+  while (reader.next(value).value_or(false)) {
+    if (value.kind == ValueKind::bytes) {
+      texts.push_back(value.bytes);
+    }
+  }
+  return texts;
+}
+
+// What puts back what `taken` has taken; false when it has nothing, has moved it where the command
+// wanted it, or has given it to a consumer, who finds it among what is pending.
+bool add_return(const Operation& taken, base::ByteView results, codec::CommandBuilder& builder) {
+  const std::vector<base::ByteView> texts = texts_in(results);
+  if (texts.size() < 2 || taken.code == OpCode::list_move || codec::is_on_streams(taken.code)) {
+    return false;
+  }
+  std::string items;
+  Operation back{.keyspace = taken.keyspace, .key = texts.front()};
+  if (taken.code == OpCode::sorted_take) {
+    back.code = OpCode::sorted_put;
+    back.flags = codec::kScoreIfAbsent;
+    for (std::size_t i = 1; i + 1 < texts.size(); i += 2) {
+      codec::append_item(items, texts[i + 1]);
+      codec::append_item(items, texts[i]);
+    }
+  } else {
+    back.code = OpCode::list_push;
+    back.flags = taken.flags & codec::kListLeft;
+    for (std::size_t i = texts.size(); i > 1; --i) {  // the last one taken was the innermost
+      codec::append_item(items, texts[i - 1]);
+    }
+  }
+  back.value = items;
+  builder.add(back);
+  return true;
+}
+
+}  // namespace
+
+BlockedCommand::BlockedCommand(BlockedCommands& all, BlockedClient& client,
+                               const ClientState& state, const BlockingWords& command)
+    : all_(all),
+      client_(&client),
+      client_state_(&state),
+      client_id_(state.id),
+      id_(command.id),
+      encode_(command.encode),
+      words_(command.words.begin(), command.words.end()),
+      timer_(all.server_.executor.make_timer([this] { on_time(); })) {
+  codec::CommandBuilder unused;
+  Plan plan(unused);
+  const auto timeout = timeout_of(id_, command.words, plan);
+  OSTRAKA_ASSERT(timeout.has_value(), "the words were encoded");
+  const base::Instant now = all.server_.executor.now();
+  ends_at_ = *timeout == base::Duration() ? base::Instant::never() : now + *timeout;
+  wish.keyspace = state.database.keyspace;
+  wish.type = type_for(id_);
+  wish.since = now;
+  for (const base::ByteView key : awaited_keys(id_, command.words)) {
+    wish.keys.emplace_back(key);
+    held_bytes_ += key.size();
+  }
+  for (const std::string& word : words_) {
+    held_bytes_ += word.size() + 2 * sizeof(std::string);
+  }
+}
+
+void BlockedCommand::start() {
+  if (state_ != State::idle) {
+    return;
+  }
+  go_on();
+}
+
+void BlockedCommand::wait() {
+  state_ = State::waiting;
+  arm();
+  all_.server_.router.wait(*this);
+}
+
+// Which of several shards calls first is chance, and the order of the keys must not be.
+void BlockedCommand::on_turn(std::size_t key) {
+  const std::vector<base::ByteView> words(words_.begin(), words_.end());
+  asks_all_ = link.is_in_parts && key > 0 && !reads_streams(id_) && !has_met_other_type_;
+  take(asks_all_ ? words : words_for_key(id_, words, key));
+}
+
+void BlockedCommand::take(Arguments words) {
+  codec::CommandBuilder builder;
+  Plan plan(builder);
+  const bool encoded = encode_(make_encode_context(all_.server_, *client_state_, id_), words, plan);
+  OSTRAKA_ASSERT(encoded, "the command was encoded before");
+  if (moves(id_)) {  // a refusal does not say which of the two keys has another type
+    builder.add({.code = OpCode::type_of, .keyspace = wish.keyspace, .key = wish.keys.front()});
+  }
+  render_ = plan.render();
+  began_ = all_.server_.executor.now();
+  submit(builder, State::taking);
+}
+
+// Without a deadline: what a command did whose outcome is unknown would be lost.
+void BlockedCommand::submit(codec::CommandBuilder& builder, State state) {
+  state_ = state;
+  read_only = builder.is_read_only();
+  command = base::Buffer::take(builder.take());
+  deadline = base::Instant::never();
+  began = wish.since;
+  all_.session_->submit(*this);
+}
+
+void BlockedCommand::complete(const base::Result<base::ByteView>& results) {
+  if (all_.ending_) {
+    return;
+  }
+  if (!results.has_value()) {
+    on_refused(results.error());
+  } else if (state_ == State::returning) {
+    all_.remove(*this);
+  } else if (client_ == nullptr) {
+    give_back(*results);
+  } else if (state_ == State::looking) {
+    on_looked(*results);
+  } else if (const std::string_view error = lost_group(*results); !error.empty()) {
+    all_.server_.router.leave(*this);
+    BlockedClient& client = *std::exchange(client_, nullptr);
+    all_.remove(*this);
+    client.on_unblocked(error);
+  } else if (found_nothing(*results)) {
+    has_met_other_type_ = has_met_other_type_ || !codec::begins_with_nil(*results);
+    on_vain_turn();
+  } else {
+    all_.server_.router.leave(*this);
+    BlockedClient& client = *std::exchange(client_, nullptr);
+    all_.remove(*this);
+    client.on_served(render_, began_, results);
+  }
+}
+
+// Somebody else was faster, or the key has become one of another type while it waited.
+bool BlockedCommand::found_nothing(base::ByteView results) const {
+  ResultReader reader(results);
+  ResultValue value;
+  if (!reader.take(value)) {
+    return false;
+  }
+  if (value.kind != ValueKind::failure || link.met_other_type ||
+      value.integer != static_cast<std::int64_t>(codec::Failure::wrong_type)) {
+    return value.kind == ValueKind::nil;
+  }
+  ResultValue source;
+  const bool is_of_destination = moves(id_) && reader.take(source) &&
+                                 source.integer == static_cast<std::int64_t>(codec::DataType::list);
+  return !is_of_destination;
+}
+
+// A key that a transaction over shards writes calls whether it has elements or not. That must hide
+// neither the type of another key, nor its elements when there is no time for another turn.
+void BlockedCommand::on_vain_turn() {
+  const bool has_other_keys = wish.keys.size() > 1 && !asks_all_ && !reads_streams(id_);
+  if (has_other_keys && model::is_partitioned(wish.keyspace) &&
+      (over_.has_value() || link.met_other_type)) {
+    asks_all_ = true;
+    take(std::vector<base::ByteView>(words_.begin(), words_.end()));
+    return;
+  }
+  wish.is_new = false;
+  go_on();
+}
+
+bool BlockedCommand::is_left_behind() const {
+  return client_state_ != nullptr && wish.keyspace != client_state_->database.keyspace;
+}
+
+void BlockedCommand::go_on() {
+  if (is_left_behind()) {
+    all_.server_.router.leave(*this);
+    wish.keyspace = client_state_->database.keyspace;
+  }
+  if (over_.has_value()) {
+    end();
+  } else if (reads_streams(id_) && !has_looked_) {
+    look();
+  } else {
+    wait();
+  }
+}
+
+void BlockedCommand::on_refused(const base::Error& error) {
+  const base::ErrorCode code = explain_by_move(all_.server_, command.view(), error).code;
+  const bool again =
+      base::certainty_of(code) == base::Certainty::definite && base::is_retryable(code);
+  if (again && (state_ == State::returning || client_ != nullptr)) {
+    returns_ = state_ == State::returning;
+    if (over_.has_value() && !returns_) {
+      end();
+      return;
+    }
+    all_.server_.router.leave(*this);  // meanwhile it may be another one's turn
+    state_ = State::resting;
+    retry_at_ = all_.server_.executor.now() + kRest;
+    arm();
+    return;
+  }
+  all_.server_.router.leave(*this);
+  BlockedClient* const client = std::exchange(client_, nullptr);
+  all_.remove(*this);
+  if (client != nullptr) {
+    client->on_served(render_, began_, std::unexpected(error));
+  }
+}
+
+void BlockedCommand::give_back(base::ByteView results) {
+  const base::Buffer taken = command;
+  codec::CommandReader reader(taken.view());
+  Operation operation;
+  codec::CommandBuilder builder;
+  if (!reader.next(operation).value_or(false) || !add_return(operation, results, builder)) {
+    all_.remove(*this);
+    return;
+  }
+  submit(builder, State::returning);
+}
+
+void BlockedCommand::abandon() {
+  client_ = nullptr;
+  client_state_ = nullptr;
+  ends_at_ = base::Instant::never();
+  all_.server_.router.leave(*this);
+  if (!is_being_served()) {
+    all_.remove(*this);
+  }
+}
+
+void BlockedCommand::unblock(Unblock how) {
+  if (over_.has_value()) {
+    return;
+  }
+  over_ = how;
+  if (state_ == State::waiting || state_ == State::resting) {
+    end();
+  } else if (is_being_served()) {
+    ends_at_ = all_.server_.executor.now() + all_.server_.options.call_deadline;
+    arm();
+  }
+}
+
+void BlockedCommand::end() {
+  all_.server_.router.leave(*this);
+  BlockedClient& client = *std::exchange(client_, nullptr);
+  const bool as_error = over_ == Unblock::as_error;
+  all_.remove(*this);
+  client.on_unblocked(as_error ? "UNBLOCKED client unblocked via CLIENT UNBLOCK" : "");
+}
+
+void BlockedCommand::arm() { timer_->arm(std::min(ends_at_, retry_at_)); }
+
+void BlockedCommand::on_time() {
+  const base::Instant now = all_.server_.executor.now();
+  if (now >= ends_at_) {
+    ends_at_ = base::Instant::never();
+    if (is_being_served() && over_.has_value()) {
+      give_up();
+      return;
+    }
+    unblock(Unblock::as_timeout);
+    if (client_ == nullptr) {
+      return;
+    }
+  }
+  if (state_ == State::resting && now >= retry_at_) {
+    retry_at_ = base::Instant::never();
+    if (returns_) {
+      state_ = State::returning;
+      if (auto relocated = relocate(all_.server_, command.view()); relocated.has_value()) {
+        command = base::Buffer::take(*std::move(relocated));
+      }
+      all_.session_->submit(*this);
+      return;
+    }
+    go_on();
+    return;
+  }
+  arm();
+}
+
+// Its time is long over and the outcome is open. What it took, if anything, goes back.
+void BlockedCommand::give_up() {
+  BlockedClient& client = *std::exchange(client_, nullptr);
+  client_state_ = nullptr;
+  all_.server_.router.leave(*this);
+  client.on_served(render_, began_, base::fail(base::ErrorCode::unknown_outcome));
+}
+
+BlockedCommands::BlockedCommands(ServerContext& server)
+    : server_(server), alive_(std::make_shared<BlockedCommands*>(this)) {}
+
+BlockedCommands::~BlockedCommands() {
+  *alive_ = nullptr;
+  ending_ = true;
+  for (const auto& [number, command] : all_) {
+    server_.router.leave(*command);
+  }
+  session_.reset();
+}
+
+BlockedCommand& BlockedCommands::begin(BlockedClient& client, const ClientState& state,
+                                       const BlockingWords& command) {
+  if (session_ == nullptr) {
+    session_ = server_.router.open_session();
+  }
+  auto blocked = std::make_unique<BlockedCommand>(*this, client, state, command);
+  BlockedCommand& begun = *blocked;
+  begun.number_ = ++last_number_;
+  all_.emplace(begun.number_, std::move(blocked));
+  return begun;
+}
+
+// Those that are being served notice it when they go on.
+void BlockedCommands::follow_databases() {
+  for (const auto& [number, command] : all_) {
+    if (command->state_ == BlockedCommand::State::waiting && command->is_left_behind()) {
+      command->go_on();
+    }
+  }
+}
+
+bool BlockedCommands::unblock(std::uint64_t client, Unblock how) {
+  const auto found = std::ranges::find_if(all_, [client](const auto& entry) {
+    return entry.second->has_client() && entry.second->client_id() == client;
+  });
+  if (found == all_.end()) {
+    return false;
+  }
+  found->second->unblock(how);
+  return true;
+}
+
+// It is on the stack: it goes in a turn of its own.
+void BlockedCommands::remove(BlockedCommand& command) {
+  const auto found = all_.find(command.number_);
+  command.timer_->disarm();
+  if (ended_.empty()) {
+    server_.executor.post([alive = alive_] {
+      if (*alive != nullptr) {
+        (*alive)->ended_.clear();
+      }
+    });
+  }
+  ended_.push_back(std::move(found->second));
+  all_.erase(found);
+}
+
+}  // namespace ostraka::gateway::resp

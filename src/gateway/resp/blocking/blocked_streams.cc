@@ -1,0 +1,78 @@
+// XREAD and XREADGROUP with BLOCK: what they do before they wait, and what ends that besides
+// entries.
+#include "base/assert.h"
+#include "codec/command/result_value.h"
+#include "codec/types/stream.h"
+#include "gateway/resp/blocking/blocked_command.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/types/stream/stream_arguments.h"
+#include "gateway/resp/txn/transaction_plan.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+
+using codec::ResultReader;
+using codec::ResultValue;
+using codec::ValueKind;
+
+void BlockedCommand::look() {
+  const std::vector<base::ByteView> words(words_.begin(), words_.end());
+  codec::CommandBuilder builder;
+  Plan plan(builder);
+  const bool encoded =
+      encode_stream_peek(make_encode_context(all_.server_, *client_state_, id_), words, plan);
+  OSTRAKA_ASSERT(encoded, "the command was encoded before");
+  render_ = plan.render();
+  began_ = all_.server_.executor.now();
+  arm();
+  submit(builder, State::looking);
+}
+
+// An error, or whether there is something and the places behind which it waits otherwise.
+void BlockedCommand::on_looked(base::ByteView results) {
+  ResultReader reader(results);
+  ResultValue finds;
+  ResultValue mark;
+  const bool is_refused = !reader.next(finds).value_or(false) || finds.kind != ValueKind::array;
+  if (is_refused || !reader.next(finds).value_or(false)) {
+    BlockedClient& client = *std::exchange(client_, nullptr);
+    all_.remove(*this);
+    client.on_served(render_, began_, results);
+    return;
+  }
+  has_looked_ = true;
+  wish.is_new = false;
+  const std::vector<base::ByteView> words(words_.begin(), words_.end());
+  codec::CommandBuilder unused;
+  Plan plan(unused);
+  const auto reading = parse_stream_reading(id_, words, plan);
+  std::size_t id = reading->first_key + reading->keys;
+  while (reader.next(mark).value_or(false)) {
+    if (reading->group) {
+      wish.marks.push_back(codec::make_mark(codec::StreamMark::group, *reading->group));
+    } else {
+      wish.marks.emplace_back(mark.bytes);
+      words_[id++] = codec::text_of(codec::decode_stream_id(mark.bytes.substr(1)));
+    }
+  }
+  if (finds.integer != 0) {
+    take(std::vector<base::ByteView>(words_.begin(), words_.end()));
+  } else {
+    go_on();
+  }
+}
+
+std::string_view BlockedCommand::lost_group(base::ByteView results) const {
+  ResultReader reader(results);
+  ResultValue value;
+  if (id_ != CommandId::xreadgroup || !reader.next(value).value_or(false) ||
+      value.kind != ValueKind::failure) {
+    return {};
+  }
+  return value.integer == static_cast<std::int64_t>(codec::Failure::no_such_group)
+             ? "NOGROUP the consumer group this client was blocked on no longer exists"
+             : "UNBLOCKED the stream key no longer exists";
+}
+
+}  // namespace ostraka::gateway::resp

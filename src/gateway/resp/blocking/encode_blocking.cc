@@ -1,0 +1,146 @@
+// Commands that wait, as what they do when they need not: inside MULTI that is all of them.
+#include "codec/types/collection.h"
+#include "gateway/resp/blocking/blocking_arguments.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/types/string/float_text.h"
+#include "gateway/resp/types/stream/stream_arguments.h"
+
+#include <cmath>
+#include <cstdint>
+#include <string>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+bool counts_keys(CommandId id) { return id == CommandId::blmpop || id == CommandId::bzmpop; }
+
+struct Twin {
+  CommandId command;
+  EncodeFunction encode;
+};
+
+// What does the same without waiting.
+Twin twin_of(CommandId id) {
+  if (moves(id)) {
+    return {.command = id == CommandId::blmove ? CommandId::lmove : CommandId::rpoplpush,
+            .encode = encode_lmove};
+  }
+  return id == CommandId::bzmpop ? Twin{.command = CommandId::zmpop, .encode = encode_zmpop}
+                                 : Twin{.command = CommandId::lmpop, .encode = encode_lmpop};
+}
+
+// The last word, or the first one of BLMPOP and BZMPOP.
+base::ByteView timeout_word(CommandId id, Arguments words) {
+  return counts_keys(id) ? words[1] : words.back();
+}
+
+std::optional<base::Duration> read_timeout(base::ByteView word, Plan& plan) {
+  // As many milliseconds as fit a Duration: some centuries.
+  constexpr long double kForEver = 9e12L;
+  constexpr long double kRefused = 9223372036854775808.0L;
+  const std::optional<long double> seconds = parse_float(word);
+  if (!seconds) {
+    plan.fail("ERR timeout is not a float or out of range");
+    return std::nullopt;
+  }
+  const long double ms = std::ceil(*seconds * 1000);
+  if (ms < 0 || ms >= kRefused) {
+    plan.fail("ERR timeout is negative");
+    return std::nullopt;
+  }
+  return base::Duration::milliseconds(ms < kForEver ? static_cast<std::int64_t>(ms) : 0);
+}
+
+// Of a stream that somebody waited for: what it gets when it did not say how much.
+constexpr base::ByteView kAwaitedEntriesMax = "1000";
+
+std::vector<base::ByteView> words_for_stream(CommandId id, Arguments words, std::size_t key) {
+  const KeyPositions keys = key_positions(spec_of(id), words);
+  const Arguments options = words.subspan(0, keys.first - 1);
+  std::vector<base::ByteView> fewer = {options[0], "count", kAwaitedEntriesMax};
+  fewer.insert(fewer.end(), options.begin() + 1, options.end());  // a later COUNT counts
+  fewer.insert(fewer.end(), {"streams", words[keys.first + key], words[keys.last + 1 + key]});
+  return fewer;
+}
+
+}  // namespace
+
+bool reads_streams(CommandId id) { return id == CommandId::xread || id == CommandId::xreadgroup; }
+
+std::optional<base::Duration> timeout_of(CommandId id, Arguments words, Plan& plan) {
+  if (!reads_streams(id)) {
+    return read_timeout(timeout_word(id, words), plan);
+  }
+  const auto reading = parse_stream_reading(id, words, plan);
+  return reading ? reading->block : std::nullopt;
+}
+
+std::vector<base::ByteView> awaited_keys(CommandId id, Arguments words) {
+  if (moves(id)) {
+    return {words[1]};
+  }
+  const KeyPositions keys = key_positions(spec_of(id), words);
+  const Arguments named = words.subspan(keys.first, keys.last - keys.first + 1);
+  return {named.begin(), named.end()};
+}
+
+std::vector<base::ByteView> words_for_key(CommandId id, Arguments words, std::size_t key) {
+  if (reads_streams(id)) {
+    return words_for_stream(id, words, key);
+  }
+  if (moves(id)) {
+    return {words.begin(), words.end()};
+  }
+  const KeyPositions keys = key_positions(spec_of(id), words);
+  std::vector<base::ByteView> fewer = {words[0]};
+  if (counts_keys(id)) {
+    fewer.insert(fewer.end(), {words[1], "1"});
+  }
+  fewer.push_back(words[keys.first + key]);
+  const Arguments rest = words.subspan(keys.last + 1);
+  fewer.insert(fewer.end(), rest.begin(), rest.end());
+  return fewer;
+}
+
+// BLPOP, BRPOP, BZPOPMIN, BZPOPMAX
+bool encode_blocking_pop(const EncodeContext& context, Arguments words, Plan& plan) {
+  if (!read_timeout(words.back(), plan)) {
+    return false;
+  }
+  std::string others;
+  for (const base::ByteView key : words.subspan(2, words.size() - 3)) {
+    codec::append_item(others, key);
+  }
+  const CommandId id = context.command;
+  const bool sorted = id == CommandId::bzpopmin || id == CommandId::bzpopmax;
+  std::uint32_t flags = id == CommandId::blpop ? codec::kListLeft : 0;
+  if (id == CommandId::bzpopmax) {
+    flags = codec::kSortedReverse;
+  }
+  plan.add({.code = sorted ? codec::OpCode::sorted_take : codec::OpCode::list_pop_any,
+            .keyspace = context.keyspace,
+            .flags = flags,
+            .number = 1,
+            .key = words[1],
+            .value = others});
+  plan.render_as(sorted ? Render::scored_one_of_key : Render::popped_one);
+  return true;
+}
+
+// BLMOVE, BRPOPLPUSH, BLMPOP, BZMPOP. The timeout is looked at last.
+bool encode_blocking_twin(const EncodeContext& context, Arguments words, Plan& plan) {
+  const Twin twin = twin_of(context.command);
+  EncodeContext as_twin = context;
+  as_twin.command = twin.command;
+  std::vector<base::ByteView> others(words.begin(), words.end());
+  others.erase(counts_keys(context.command) ? others.begin() + 1 : others.end() - 1);
+  codec::CommandBuilder unused;
+  Plan trial(unused);
+  if (!twin.encode(as_twin, others, trial)) {
+    return plan.fail(trial.error());
+  }
+  return read_timeout(timeout_word(context.command, words), plan) &&
+         twin.encode(as_twin, others, plan);
+}
+
+}  // namespace ostraka::gateway::resp

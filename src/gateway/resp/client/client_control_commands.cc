@@ -1,0 +1,166 @@
+// CLIENT KILL, PAUSE, UNPAUSE and REPLY: what one connection does to others, and to its own
+// replies.
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/acl/authentication.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::RespWriter;
+
+// Whom CLIENT KILL means: who fits all that is given.
+struct KillFilter {
+  std::optional<std::uint64_t> id;
+  std::optional<base::ByteView> address;
+  std::optional<base::ByteView> local_address;
+  std::optional<ClientType> type;
+  std::optional<std::string_view> user;
+  bool spares_self = true;
+
+  [[nodiscard]] bool fits(const ClientState& client) const {
+    return id.value_or(client.id) == client.id &&
+           address.value_or(client.address) == client.address &&
+           local_address.value_or(client.local_address) == client.local_address &&
+           type.value_or(type_of(client)) == type_of(client) &&
+           user.value_or(user_name_of(client)) == user_name_of(client);
+  }
+};
+
+// One option with its value. Empty when it is fine, else the error.
+std::string read_option(base::ByteView option, base::ByteView value, KillFilter& filter) {
+  const auto is = [option](base::ByteView name) { return equals_ignoring_case(option, name); };
+  if (is("id")) {
+    const auto id = codec::parse_resp_integer(value);
+    if (!id || *id < 1) {
+      return "ERR client-id should be greater than 0";
+    }
+    filter.id = static_cast<std::uint64_t>(*id);
+  } else if (is("type")) {
+    filter.type = client_type_named(value);
+    if (!filter.type) {
+      return unknown_client_type(value);
+    }
+  } else if (is("addr")) {
+    filter.address = value;
+  } else if (is("laddr")) {
+    filter.local_address = value;
+  } else if (is("user")) {
+    filter.user = value;
+  } else if (is("skipme") && equals_ignoring_case(value, "yes")) {
+    filter.spares_self = true;
+  } else if (is("skipme") && equals_ignoring_case(value, "no")) {
+    filter.spares_self = false;
+  } else {
+    return std::string(text::kSyntax);
+  }
+  return {};
+}
+
+std::string read_filter(Arguments options, KillFilter& filter) {
+  for (std::size_t i = 0; i + 1 < options.size(); i += 2) {
+    if (std::string error = read_option(options[i], options[i + 1], filter); !error.empty()) {
+      return error;
+    }
+  }
+  return options.size() % 2 == 0 ? std::string() : std::string(text::kSyntax);
+}
+
+// Returns how many. The own connection ends behind the reply.
+std::int64_t kill(LocalContext& context, const KillFilter& filter) {
+  std::vector<std::uint64_t> chosen;
+  context.server.visit_clients([&](const ClientState& client) {
+    if (filter.fits(client) && !(filter.spares_self && client.id == context.client.id)) {
+      chosen.push_back(client.id);
+    }
+  });
+  for (const std::uint64_t id : chosen) {
+    if (id == context.client.id) {
+      context.client.close_after_reply = true;
+    } else {
+      context.server.end_client(id);
+    }
+  }
+  return static_cast<std::int64_t>(chosen.size());
+}
+
+}  // namespace
+
+void answer_client_kill(LocalContext& context, Arguments words, RespWriter& reply) {
+  KillFilter filter;
+  if (words.size() == 3) {  // the old form: an address
+    filter.address = words[2];
+    filter.spares_self = false;
+    if (kill(context, filter) == 0) {
+      reply.error("ERR No such client");
+    } else {
+      reply.simple("OK");
+    }
+    return;
+  }
+  std::string error = read_filter(words.subspan(2), filter);
+  if (error.empty() && filter.user && context.server.users().find(*filter.user) == nullptr) {
+    error = fmt::format("ERR No such user '{}'", *filter.user);
+  }
+  if (!error.empty()) {
+    reply.error(error);
+    return;
+  }
+  reply.integer(kill(context, filter));
+}
+
+void answer_client_pause(LocalContext& context, Arguments words, RespWriter& reply) {
+  constexpr std::int64_t kYear = std::int64_t{365} * 24 * 3600 * 1000;
+  const bool only_writes = words.size() == 4 && equals_ignoring_case(words[3], "write");
+  if (words.size() > 4) {
+    reply.error(wrong_subcommand(words));
+    return;
+  }
+  if (words.size() == 4 && !only_writes && !equals_ignoring_case(words[3], "all")) {
+    reply.error("ERR CLIENT PAUSE mode must be WRITE or ALL");
+    return;
+  }
+  const auto milliseconds = codec::parse_resp_integer(words[2]);
+  if (!milliseconds) {
+    reply.error("ERR timeout is not an integer or out of range");
+    return;
+  }
+  if (*milliseconds < 0) {
+    reply.error("ERR timeout is negative");
+    return;
+  }
+  const auto length = base::Duration::milliseconds(std::min(*milliseconds, kYear));
+  context.server.pause.begin(only_writes ? PauseKind::writes : PauseKind::all,
+                             context.server.executor.now() + length);
+  reply.simple("OK");
+}
+
+void answer_client_unpause(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  context.server.pause.end();
+  reply.simple("OK");
+}
+
+// OFF and SKIP are not answered themselves.
+void answer_client_reply(LocalContext& context, Arguments words, RespWriter& reply) {
+  Replies& replies = context.client.replies;
+  if (equals_ignoring_case(words[2], "on")) {
+    replies = Replies::on;
+    reply.simple("OK");
+  } else if (equals_ignoring_case(words[2], "off")) {
+    replies = Replies::off;
+  } else if (!equals_ignoring_case(words[2], "skip")) {
+    reply.error(text::kSyntax);
+  } else if (replies != Replies::off) {
+    replies = Replies::skip_next;
+  }
+}
+
+}  // namespace ostraka::gateway::resp

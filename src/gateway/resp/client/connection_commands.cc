@@ -1,0 +1,245 @@
+#include "base/hash.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/acl/authentication.h"
+#include "gateway/resp/pubsub/publishing.h"
+
+#include <algorithm>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::RespProtocol;
+using codec::RespWriter;
+
+struct HelloOptions {
+  RespProtocol protocol = RespProtocol::resp2;
+  bool has_login = false;
+  base::ByteView user = {};
+  base::ByteView password = {};
+  bool has_name = false;
+  base::ByteView name = {};
+};
+
+// Empty when the words are fine, else the error.
+std::string read_hello(Arguments words, HelloOptions& options) {
+  if (words.size() >= 2) {
+    const auto version = codec::parse_resp_integer(words[1]);
+    if (!version) {
+      return "ERR Protocol version is not an integer or out of range";
+    }
+    if (*version != 2 && *version != 3) {
+      return "NOPROTO unsupported protocol version";
+    }
+    options.protocol = *version == 3 ? RespProtocol::resp3 : RespProtocol::resp2;
+  }
+  for (std::size_t i = 2; i < words.size(); ++i) {
+    const std::size_t left = words.size() - 1 - i;
+    if (equals_ignoring_case(words[i], "auth") && left >= 2) {
+      options.has_login = true;
+      options.user = words[i + 1];
+      options.password = words[i + 2];
+      i += 2;
+    } else if (equals_ignoring_case(words[i], "setname") && left >= 1) {
+      options.has_name = true;
+      options.name = words[i + 1];
+      ++i;
+    } else {
+      return "ERR Syntax error in HELLO option '" + std::string(words[i]) + "'";
+    }
+  }
+  return {};
+}
+
+void write_greeting(const LocalContext& context, RespWriter& reply) {
+  const ClientState& client = context.client;
+  reply.map(7);
+  reply.bulk("server");
+  reply.bulk("redis");
+  reply.bulk("version");
+  reply.bulk(kRedisVersion);
+  reply.bulk("proto");
+  reply.integer(static_cast<std::int64_t>(client.protocol));
+  reply.bulk("id");
+  reply.integer(static_cast<std::int64_t>(client.id));
+  reply.bulk("mode");
+  reply.bulk(mode_of(context.server.options));
+  reply.bulk("role");
+  reply.bulk("master");  // every node takes writes
+  reply.bulk("modules");
+  reply.array(0);
+}
+
+}  // namespace
+
+void answer_auth(LocalContext& context, Arguments words, RespWriter& reply) {
+  if (words.size() > 3) {
+    reply.error(text::kSyntax);
+    return;
+  }
+  if (words.size() == 2 && !default_user_logs_in(context.server)) {
+    reply.error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?");
+    return;
+  }
+  const base::ByteView user = words.size() == 3 ? words[1] : auth::kDefaultUser;
+  if (!log_in(context.server, context.client, user, words.back(), "AUTH")) {
+    reply.error(text::kWrongPass);
+    return;
+  }
+  reply.simple("OK");
+}
+
+void answer_echo(LocalContext& /*context*/, Arguments words, RespWriter& reply) {
+  reply.bulk(words[1]);
+}
+
+void answer_hello(LocalContext& context, Arguments words, RespWriter& reply) {
+  ClientState& client = context.client;
+  HelloOptions options{.protocol = client.protocol};
+  const std::string error = read_hello(words, options);
+  if (!error.empty()) {
+    reply.error(error);
+    return;
+  }
+  if (options.has_login &&
+      !log_in(context.server, client, options.user, options.password, "HELLO")) {
+    reply.error(text::kWrongPass);
+    return;
+  }
+  if (!client.authenticated) {
+    reply.error(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO "
+        "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the "
+        "RESP protocol version at the same time");
+    return;
+  }
+  if (options.has_name && !is_client_name(options.name)) {
+    reply.error("ERR Client names cannot contain spaces, newlines or special characters.");
+    return;
+  }
+  if (options.has_name) {
+    client.name = options.name;
+  }
+  client.protocol = options.protocol;
+  RespWriter greeting(reply.out(), client.protocol);
+  write_greeting(context, greeting);
+}
+
+void answer_ping(LocalContext& context, Arguments words, RespWriter& reply) {
+  if (words.size() > 2) {
+    reply.error(wrong_arity("ping"));
+  } else if (context.client.subscriptions.any() && !reply.is_resp3()) {
+    reply.array(2);  // like a message, for clients that expect nothing else
+    reply.bulk("pong");
+    reply.bulk(words.size() == 2 ? words[1] : base::ByteView());
+  } else if (words.size() == 2) {
+    reply.bulk(words[1]);
+  } else {
+    reply.simple("PONG");
+  }
+}
+
+void answer_quit(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  context.client.close_after_reply = true;
+  reply.simple("OK");
+}
+
+void answer_reset(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  unsubscribe_all(context);
+  end_tracking(context);
+  context.server.monitors.remove(context.client);
+  context.client.reset();
+  become_default_user(context.server, context.client);
+  RespWriter(reply.out(), context.client.protocol).simple("RESET");
+}
+
+void answer_select(LocalContext& context, Arguments words, RespWriter& reply) {
+  DatabaseChoice choice = choose_database(context.server, words[1]);
+  if (choice && choice->is_leaderless() && context.client.open != nullptr) {
+    context.client.open->fail(kNoLeaderlessTransaction);
+    choice = std::unexpected(kNoLeaderlessTransaction);
+  }
+  if (is_transient(choice) && context.client.open != nullptr) {
+    context.client.open->fail(choice.error());
+  }
+  select(choice, context.client, reply);
+}
+
+// HOST:PORT, where every connection has a port of its own.
+std::uint64_t source_of(std::string_view address) {
+  return base::hash64(address.substr(0, address.rfind(':')));
+}
+
+void answer_readonly(LocalContext& context, Arguments words, RespWriter& reply) {
+  base::Duration bound = context.server.options.readonly_staleness_max;
+  if (words.size() > 2) {
+    reply.error(wrong_arity("readonly"));
+    return;
+  }
+  if (words.size() == 2 && equals_ignoring_case(words[1], "any")) {
+    context.client.read_with({.kind = router::ConsistencyKind::stale, .max_staleness = {}});
+    reply.simple("OK");
+    return;
+  }
+  if (words.size() == 2) {
+    constexpr std::int64_t kMillisecondsMax = 3'600'000;
+    const auto milliseconds = codec::parse_resp_integer(words[1]);
+    if (!milliseconds || *milliseconds < 0 || *milliseconds > kMillisecondsMax) {
+      reply.error(text::kNotInteger);
+      return;
+    }
+    bound = base::Duration::milliseconds(*milliseconds);
+  }
+  context.client.read_with({.kind = router::ConsistencyKind::bounded_staleness,
+                            .max_staleness = bound,
+                            .source = source_of(context.client.address)});
+  reply.simple("OK");
+}
+
+void answer_readwrite(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  context.client.read_with({});
+  reply.simple("OK");
+}
+
+void answer_unwatch(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  context.client.watched.clear();
+  reply.simple("OK");
+}
+
+void answer_role(LocalContext& /*context*/, Arguments /*words*/, RespWriter& reply) {
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(0);  // what it has sent to replicas that follow it as Redis' do
+  reply.array(0);
+}
+
+void answer_time(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  const std::int64_t now = context.server.router.log_time_now().as_milliseconds();
+  reply.array(2);
+  reply.bulk_integer(now / 1000);
+  reply.bulk_integer(now % 1000 * 1000);
+}
+
+void answer_wait(LocalContext& context, Arguments words, RespWriter& reply) {
+  const auto replicas = codec::parse_resp_integer(words[1]);
+  const auto timeout = codec::parse_resp_integer(words[2]);
+  if (!replicas) {
+    reply.error(text::kNotInteger);
+  } else if (!timeout) {
+    reply.error("ERR timeout is not an integer or out of range");
+  } else if (*timeout < 0) {
+    reply.error("ERR timeout is negative");
+  } else {
+    // Replies leave in order, so every earlier write of this connection is acknowledged by now.
+    WriteTracker* const writes = context.client.writes.get();
+    reply.integer(writes == nullptr ? context.server.info.facts().acknowledging_replicas
+                                    : writes->known_replicas());
+  }
+}
+
+}  // namespace ostraka::gateway::resp

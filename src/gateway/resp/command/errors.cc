@@ -1,0 +1,135 @@
+#include "gateway/resp/command/errors.h"
+
+#include "gateway/resp/server/server_context.h"
+
+#include <algorithm>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// Prefixes of errors after which the command has certainly not been done.
+std::string_view definite_prefix(base::ErrorCode code) {
+  using base::ErrorCode;
+  struct Row {
+    ErrorCode code;
+    std::string_view prefix;
+  };
+  constexpr Row kPrefixes[] = {
+      {ErrorCode::not_leader, "NOLEADER"}, {ErrorCode::no_leader, "NOLEADER"},
+      {ErrorCode::no_quorum, "NOQUORUM"},  {ErrorCode::busy, "BUSY"},
+      {ErrorCode::too_stale, "TOOSTALE"},  {ErrorCode::disk_full, "DISKFULL"},
+  };
+  for (const Row& row : kPrefixes) {
+    if (row.code == code) {
+      return row.prefix;
+    }
+  }
+  return base::is_retryable(code) ? "TRYAGAIN" : "ERR";
+}
+
+}  // namespace
+
+std::string_view refusal_of_version(const ServerContext& server, std::string_view refusal) {
+  if (server.info.is_catching_up()) {
+    return "TRYAGAIN this node has just started and does not know yet what the cluster understands";
+  }
+  return server.info.cluster_version().is_none()
+             ? "NOLEADER the cluster begins when all its first members have been up together"
+             : refusal;
+}
+
+std::string error_reply(const base::Error& error, Effect effect) {
+  if (base::certainty_of(error.code) == base::Certainty::definite) {
+    return std::string(definite_prefix(error.code)) + " " + error.to_string();
+  }
+  if (effect == Effect::read_only) {
+    // A read that went through the log fails like a write, but has no outcome that could be
+    // unknown.
+    return error.code == base::ErrorCode::unknown_outcome
+               ? "TRYAGAIN the read was not answered" +
+                     (error.context.empty() ? "" : ": " + error.context)
+               : "TRYAGAIN the read was not answered: " + error.to_string();
+  }
+  return "UNKNOWN outcome, the command may or may not have been done: " + error.to_string();
+}
+
+std::string_view failure_reply(codec::Failure failure) {
+  switch (failure) {
+    case codec::Failure::not_an_integer:
+      return text::kNotInteger;
+    case codec::Failure::overflow:
+      return text::kOverflow;
+    case codec::Failure::no_such_key:
+      return text::kNoSuchKey;
+    case codec::Failure::too_long:
+      return text::kTooLong;
+    case codec::Failure::offset_out_of_range:
+      return text::kOffset;
+    case codec::Failure::same_object:
+      return text::kSameObject;
+    case codec::Failure::wrong_shard:
+      return text::kWrongShard;
+    case codec::Failure::wrong_type:
+      return text::kWrongType;
+    case codec::Failure::element_not_an_integer:
+      return "ERR hash value is not an integer";
+    case codec::Failure::too_many_elements:
+      return "ERR more elements than one command may look at: go through them in parts";
+    case codec::Failure::bad_arguments:
+      return text::kSyntax;
+    case codec::Failure::script_ended:
+      return "ERR the script was ended, and nothing of it was done";
+    case codec::Failure::no_such_group:
+      return "NOGROUP No such consumer group";
+    case codec::Failure::group_exists:
+      return "BUSYGROUP Consumer Group name already exists";
+    case codec::Failure::id_not_above:
+      return "ERR The ID specified in XADD is equal or smaller than the target stream top item";
+    case codec::Failure::no_more_ids:
+      return "ERR The stream has exhausted the last possible ID, unable to add more items";
+    case codec::Failure::id_below_entries:
+      return "ERR The ID specified in XSETID is smaller than the target stream top item";
+    case codec::Failure::fewer_than_entries:
+      return "ERR The entries_added specified in XSETID is smaller than the target stream length";
+    case codec::Failure::no_registers:
+      return "WRONGTYPE Key is not a valid HyperLogLog string value.";
+    case codec::Failure::damaged_registers:
+      return "INVALIDOBJ Corrupted HLL object detected";
+    case codec::Failure::claimed:  // routers deal with these
+    case codec::Failure::too_late:
+    case codec::Failure::too_many_claims:
+    case codec::Failure::several_shards:
+      return "TRYAGAIN a transaction was in the way";
+    case codec::Failure::past_is_gone:
+      return "ERR the values of that time are not kept";
+    case codec::Failure::not_closed:
+    case codec::Failure::clocks_differ:
+      return "TRYAGAIN the clocks of two shards are too far apart";
+    case codec::Failure::gate_closed:
+      return "TRYAGAIN the database is being moved";
+    case codec::Failure::refused:
+      break;  // it says itself why
+  }
+  return "ERR the operation was refused";
+}
+
+std::string wrong_arity(std::string_view command) {
+  return "ERR wrong number of arguments for '" + std::string(command) + "' command";
+}
+
+std::string wrong_subcommand(Arguments words) {
+  constexpr std::size_t kQuotedBytesMax = 128;
+  const base::ByteView name = words[1].substr(0, std::min(words[1].find('\0'), kQuotedBytesMax));
+  std::string container(words[0]);
+  std::ranges::transform(container, container.begin(), [](char c) {
+    return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  });
+  return "ERR unknown subcommand or wrong number of arguments for '" + std::string(name) +
+         "'. Try " + container + " HELP.";
+}
+
+std::string invalid_expire(std::string_view command) {
+  return "ERR invalid expire time in '" + std::string(command) + "' command";
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,109 @@
+#include "gateway/resp/consistency/leaderless_commands.h"
+
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/errors.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+constexpr std::array kServedWithoutLeader{
+    CommandId::set,         CommandId::get,         CommandId::incr,    CommandId::incrby,
+    CommandId::decr,        CommandId::decrby,      CommandId::del,     CommandId::unlink,
+    CommandId::ostraka_get, CommandId::ostraka_put, CommandId::setex,   CommandId::psetex,
+    CommandId::mget,        CommandId::strlen,      CommandId::exists,  CommandId::touch,
+    CommandId::type,        CommandId::expire,      CommandId::pexpire, CommandId::expireat,
+    CommandId::pexpireat,   CommandId::persist,     CommandId::ttl,     CommandId::pttl,
+    CommandId::expiretime,  CommandId::pexpiretime, CommandId::scan,    CommandId::keys,
+    CommandId::dbsize};
+
+// By the numbers of router::Copies.
+constexpr std::array<std::string_view, 5> kCopiesNames{"default", "one", "quorum", "all",
+                                                       "local-quorum"};
+
+bool is_condition(base::ByteView word) {
+  return std::ranges::any_of(std::array{"nx", "xx", "get", "gt", "lt"},
+                             [word](const char* each) { return equals_ignoring_case(word, each); });
+}
+
+// Empty when it has none.
+base::ByteView condition_in(const CommandSpec& spec, Arguments words) {
+  constexpr std::size_t kFirstOption = 3;
+  const bool has_options =
+      words.size() > kFirstOption &&
+      (spec.id == CommandId::set || spec.id == CommandId::expire || spec.id == CommandId::pexpire ||
+       spec.id == CommandId::expireat || spec.id == CommandId::pexpireat);
+  const Arguments options = has_options ? words.subspan(kFirstOption) : Arguments();
+  const auto found = std::ranges::find_if(options, is_condition);
+  return found == options.end() ? base::ByteView() : *found;
+}
+
+std::string_view why_not_served(const CommandSpec& spec) {
+  if (spec.id == CommandId::flushdb || spec.id == CommandId::flushall) {
+    return "drop the keyspace and create it again";
+  }
+  if (spec.id == CommandId::wait) {
+    return "OSTRAKA.CONSISTENCY says how many copies a write waits for";
+  }
+  return "it has strings, counters and expiry, one key at a time, and nothing that needs agreement";
+}
+
+}  // namespace
+
+std::string refusal_of_leaderless(const ServerContext& server, const ClientState& client,
+                                  const CommandSpec& spec, Arguments words) {
+  // MULTI is taken, or the commands behind it would be carried out one by one. OSTRAKA.COMMIT ends
+  // a transaction that has failed at its beginning.
+  const bool is_beside_keys = spec.scope == Scope::local || spec.id == CommandId::ostraka_commit;
+  if (is_beside_keys && spec.id != CommandId::ostraka_begin && spec.id != CommandId::wait) {
+    return {};
+  }
+  if (client.transaction.active || spec.id == CommandId::ostraka_begin) {
+    return std::string(kNoLeaderlessTransaction);
+  }
+  if (std::ranges::find(kServedWithoutLeader, spec.id) == kServedWithoutLeader.end()) {
+    return fmt::format("ERR '{}' is refused in a leaderless keyspace: {}", spec.name,
+                       why_not_served(spec));
+  }
+  if (const base::ByteView condition = condition_in(spec, words); !condition.empty()) {
+    return fmt::format("ERR '{}' with {} is refused in a leaderless keyspace: it needs agreement",
+                       spec.name, condition);
+  }
+  if (client.has_session() &&
+      (spec.id == CommandId::scan || spec.id == CommandId::keys || spec.id == CommandId::dbsize)) {
+    return fmt::format(
+        "ERR '{}' reads one copy of a leaderless keyspace, which may lack what the session has "
+        "seen: OSTRAKA.SESSION END, or use another connection",
+        spec.name);
+  }
+  if (client.tracking != nullptr) {
+    return "ERR CLIENT TRACKING does not work in a leaderless keyspace: no node sees every write";
+  }
+  return missing_database(server, client.database);
+}
+
+void answer_consistency(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  router::Copies& copies = context.client.consistency.copies;
+  if (words.size() == 1) {
+    reply.bulk(kCopiesNames.at(static_cast<std::size_t>(copies)));
+    return;
+  }
+  const auto* const named = std::ranges::find_if(kCopiesNames, [words](std::string_view name) {
+    return equals_ignoring_case(words[1], name);
+  });
+  if (words.size() > 2) {
+    reply.error(wrong_arity("ostraka.consistency"));
+  } else if (named == kCopiesNames.end()) {
+    reply.error("ERR OSTRAKA.CONSISTENCY takes default, one, quorum, all or local-quorum");
+  } else {
+    copies = static_cast<router::Copies>(named - kCopiesNames.begin());
+    reply.simple("OK");
+  }
+}
+
+}  // namespace ostraka::gateway::resp

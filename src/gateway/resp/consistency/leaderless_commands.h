@@ -1,0 +1,28 @@
+// Which commands a leaderless keyspace takes, and OSTRAKA.CONSISTENCY.
+//
+// Threads: pure functions of the connection's and the server's state.
+#pragma once
+
+#include "codec/resp/resp_writer.h"
+#include "gateway/resp/command_table.h"
+#include "gateway/resp/connection/client_state.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/server/server_context.h"
+
+#include <string>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+
+inline constexpr std::string_view kNoLeaderlessTransaction =
+    "ERR a leaderless keyspace takes no part in transactions, scripts, COPY, MOVE or SWAPDB: "
+    "nothing orders its writes";
+
+// Of a client that has chosen such a keyspace. Empty: the command may run.
+[[nodiscard]] std::string refusal_of_leaderless(const ServerContext& server,
+                                                const ClientState& client, const CommandSpec& spec,
+                                                Arguments words);
+
+void answer_consistency(LocalContext& context, Arguments words, codec::RespWriter& reply);
+
+}  // namespace ostraka::gateway::resp

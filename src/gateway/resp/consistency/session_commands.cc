@@ -1,0 +1,230 @@
+// OSTRAKA.SESSION and OSTRAKA.LAST. Both run when all commands in front of them have ended, and
+// before any behind them begins.
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/consistency/session_token.h"
+#include "model/replication_descriptor.h"
+#include "model/replication_names.h"
+
+#include <algorithm>
+#include <memory>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using router::ConsistencyKind;
+
+constexpr std::int64_t kSessionWindowMsMax = 3'600'000;
+
+// Tells the router who may answer the session's reads: any copy by the token, or the leader.
+void place_session_reads(ServerContext& server, ClientSession& session) {
+  router::SessionMark& mark = session.mark;
+  mark.binds_copies = session.means == SessionMeans::token;
+  mark.leader_until =
+      session.means == SessionMeans::leader ? base::Instant::never() : base::Instant();
+  if (session.means == SessionMeans::window) {
+    const std::int64_t now_ms = server.router.log_time_now().as_milliseconds();
+    const std::int64_t wrote_ms =
+        std::clamp(session.wrote_at.as_milliseconds(), now_ms - kSessionWindowMsMax, now_ms);
+    mark.leader_until =
+        server.executor.now() + session.window - base::Duration::milliseconds(now_ms - wrote_ms);
+  }
+}
+
+// Of a session nothing is known: it may have written and seen all that there is.
+void assume_everything(ServerContext& server, ClientSession& session) {
+  session.mark.catch_up(server.executor.now());
+  session.wrote_at = server.router.log_time_now();
+}
+
+// One is begun if there is none.
+ClientSession& session_in(LocalContext& context) {
+  ClientState& client = context.client;
+  if (client.session == nullptr) {
+    client.session = std::make_unique<ClientSession>();
+  }
+  if (!client.has_session()) {
+    *client.session = {};
+    assume_everything(context.server, *client.session);
+    client.consistency.mark = &client.session->mark;
+  }
+  return *client.session;
+}
+
+void give_token(LocalContext& context, codec::RespWriter& reply) {
+  const ClientSession& session = session_in(context);
+  const ProcessNames names = context.server.info.process_names();
+  reply.bulk(encode_token({.cluster = names.cluster,
+                           .process = names.process,
+                           .seen_by = session.mark.seen_by,
+                           .last_read = session.mark.last_read,
+                           .wrote_at = session.wrote_at}));
+}
+
+// What cannot be used of it is made up for by assuming everything; so it is with one that is
+// refused, for the sake of the commands behind it in a pipeline.
+void take_token(LocalContext& context, base::ByteView text, codec::RespWriter& reply) {
+  ClientSession& session = session_in(context);
+  assume_everything(context.server, session);
+  const base::Result<SessionToken> token = decode_token(text);
+  const ProcessNames names = context.server.info.process_names();
+  if (token.has_value() && token->cluster == names.cluster) {
+    session.mark.last_read = token->last_read;
+    session.wrote_at = std::min(token->wrote_at, session.wrote_at);
+    if (token->process == names.process && token->seen_by >= base::Instant()) {
+      session.mark.seen_by = std::min(token->seen_by, session.mark.seen_by);
+    }
+  }
+  place_session_reads(context.server, session);
+  if (!text.empty() && !token.has_value() && token.error().code == base::ErrorCode::malformed) {
+    reply.error("ERR this is no token of OSTRAKA.SESSION GET; a new session has begun");
+  } else {
+    reply.simple("OK");
+  }
+}
+
+void choose_session_means(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  SessionMeans means = SessionMeans::token;
+  std::int64_t window_ms = 0;
+  if (words.size() == 2 && equals_ignoring_case(words[0], "window")) {
+    means = SessionMeans::window;
+    window_ms = codec::parse_resp_integer(words[1]).value_or(0);
+    if (window_ms < 1 || window_ms > kSessionWindowMsMax) {
+      reply.error("ERR the window is 1 to 3600000 milliseconds");
+      return;
+    }
+  } else if (words.size() == 1 && equals_ignoring_case(words[0], "leader")) {
+    means = SessionMeans::leader;
+  } else if (words.size() != 1 || !equals_ignoring_case(words[0], "token")) {
+    reply.error("ERR OSTRAKA.SESSION BY takes TOKEN, LEADER or WINDOW milliseconds");
+    return;
+  }
+  ClientSession& session = session_in(context);
+  session.means = means;
+  session.window = base::Duration::milliseconds(window_ms);
+  place_session_reads(context.server, session);
+  reply.simple("OK");
+}
+
+std::string_view quorum_of_last_write(const ClientState& client,
+                                      const model::Replication& replication) {
+  switch (replication.kind) {
+    case model::ReplicationKind::consensus:
+      return "majority";
+    case model::ReplicationKind::chain:
+      return client.writes == nullptr ? "primary" : client.writes->quorum_of_last_chain_write();
+    case model::ReplicationKind::leaderless:
+      return "quorum";
+    case model::ReplicationKind::primary_backup:
+      break;
+  }
+  // Whether a primary was alone just then does not travel with its answer.
+  return replication.mode == model::BackupMode::protection ? "backups" : "primary";
+}
+
+struct LastPromise {
+  std::string_view quorum;
+  std::string_view consistency;
+  std::optional<base::Duration> staleness;  // none: unbounded
+};
+
+LastPromise promise_of_last(const ClientState& client, const model::Replication& replication) {
+  const LastCommand& last = client.last;
+  if (replication.kind == model::ReplicationKind::leaderless) {
+    return {.quorum = last.reached.stand_ins > 0 ? "sloppy" : "owners",
+            .consistency = last.is_in_session ? "session" : "eventual",
+            .staleness = std::nullopt};
+  }
+  if (!last.read_only || last.kind == ConsistencyKind::linearizable) {
+    return {.quorum = last.read_only ? "leader" : quorum_of_last_write(client, replication),
+            .consistency = last.is_of_snapshot ? "snapshot" : "linearizable",
+            .staleness = last.is_of_snapshot ? std::nullopt : std::optional(base::Duration())};
+  }
+  const bool is_bounded = last.kind == ConsistencyKind::bounded_staleness;
+  return {.quorum = "one",
+          .consistency = last.is_in_session ? "session"
+                         : is_bounded       ? "bounded"
+                                            : "any",
+          .staleness = is_bounded ? std::optional(last.max_staleness) : std::nullopt};
+}
+
+}  // namespace
+
+void follow_session(ServerContext& server, ClientState& client, const router::Call& call,
+                    const base::Result<base::ByteView>& results) {
+  bool read_only = call.read_only;
+  if (&call == client.last.call) {
+    read_only = client.last.read_only;
+    client.last.kind = call.consistency.kind;
+    client.last.is_in_session = call.consistency.is_marked || call.reached != router::Reached();
+  }
+  // What has certainly not happened leaves the session where a copy without a leader can serve it.
+  const bool is_nothing =
+      !results.has_value() &&
+      (read_only || base::certainty_of(results.error().code) == base::Certainty::definite);
+  if (is_nothing || (read_only && call.consistency.is_marked)) {
+    return;
+  }
+  ClientSession& session = *client.session;
+  session.mark.catch_up(server.executor.now());
+  if (!read_only) {
+    session.wrote_at = server.router.log_time_now();
+    place_session_reads(server, session);
+  }
+}
+
+void answer_session(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  if (words.size() == 2 && equals_ignoring_case(words[1], "get")) {
+    give_token(context, reply);
+  } else if (words.size() == 3 && equals_ignoring_case(words[1], "set")) {
+    take_token(context, words[2], reply);
+  } else if (equals_ignoring_case(words[1], "by")) {
+    choose_session_means(context, words.subspan(2), reply);
+  } else if (words.size() == 2 && equals_ignoring_case(words[1], "end")) {
+    context.client.consistency.mark = nullptr;
+    reply.simple("OK");
+  } else {
+    reply.error("ERR OSTRAKA.SESSION takes GET, SET token, BY means or END");
+  }
+}
+
+void answer_last(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
+  const LastCommand& last = context.client.last;
+  if (last.call == nullptr && !last.failure.has_value()) {
+    reply.null();
+    return;
+  }
+  const auto field = [&reply](std::string_view name, std::string_view value) {
+    reply.bulk(name);
+    reply.bulk(value);
+  };
+  // A command that has failed promises nothing, and a keyspace that was dropped no more.
+  const std::optional<model::Replication> replication =
+      context.server.info.replication_of(last.keyspace);
+  const bool promises = !last.failure.has_value() && replication.has_value();
+  const int copies = promises ? last.reached.owners + last.reached.stand_ins : 0;
+  reply.map((promises ? 6U : 2U) + (copies > 0 ? 1U : 0U));
+  field("command", spec_of(last.id).name);
+  field("outcome", !last.failure.has_value()                                     ? "done"
+                   : last.read_only || last.failure == base::Certainty::definite ? "not-done"
+                                                                                 : "unknown");
+  if (!promises) {
+    return;
+  }
+  const LastPromise promise = promise_of_last(context.client, *replication);
+  field("engine", model::descriptor_of(*replication).uses_consensus_engine
+                      ? context.server.info.consensus_engine()
+                      : model::name_of(replication->kind));
+  field("quorum", promise.quorum);
+  field("consistency", promise.consistency);
+  reply.bulk("staleness-ms");
+  reply.integer(promise.staleness.has_value() ? promise.staleness->as_milliseconds() : -1);
+  if (copies > 0) {
+    reply.bulk("copies");
+    reply.integer(copies);
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,139 @@
+#include "gateway/resp/database/database_migrations.h"
+
+#include "codec/txn/transaction.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/script/script_plan.h"
+#include "gateway/resp/script/script_request.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// An election of the controller fits in.
+constexpr base::Duration kHoldMax = base::Duration::seconds(2);
+// Far more moves than there can be while a command is in flight.
+constexpr std::size_t kNumbersKept = 1024;
+
+model::KeyspaceId place_now(const ServerContext& server, model::KeyspaceId keyspace) {
+  const std::optional<std::uint32_t> number = server.moves.number_of(keyspace);
+  return number.has_value() && server.options.cluster == nullptr
+             ? current_database(server, {.number = *number}).keyspace
+             : keyspace;
+}
+
+// A script that is a command by itself: it watches nothing.
+bool add_relocated_script(const ServerContext& server, codec::Operation script,
+                          codec::CommandBuilder& command) {
+  base::Result<ScriptRequest> request = decode_script_request(script.value);
+  if (!request.has_value() || !request->watched.empty()) {
+    return false;
+  }
+  for (ScriptStep& step : request->steps) {
+    step.database = current_database(server, step.database);
+  }
+  const std::string keys = keys_named_in(server, *request);
+  const std::string encoded = encode_script_request(*request);
+  script.key2 = keys;
+  script.value = encoded;
+  command.add(script);
+  return true;
+}
+
+}  // namespace
+
+DatabaseMoves::News DatabaseMoves::look(const router::Router& router, base::Instant now) {
+  News news = News::none;
+  for (std::uint32_t number = 0; number < places_.size(); ++number) {
+    Place& place = places_[number];
+    const router::Database database = router.database(number).value_or(router::Database());
+    const model::KeyspaceId cut =
+        model::is_partitioned(database.keyspace) ? database.keyspace : model::KeyspaceId();
+    if (database.is_about_to_move != place.held_until.has_value()) {
+      place.held_until = database.is_about_to_move ? std::optional(now + kHoldMax) : std::nullopt;
+      news = std::max(news, News::of_holding);
+    }
+    if (std::exchange(place.cut, cut) != cut) {
+      ++count_;
+      news = News::of_places;
+    }
+    if (!cut.is_none()) {
+      numbers_[cut] = number;
+    }
+  }
+  while (numbers_.size() > kNumbersKept) {
+    numbers_.erase(numbers_.begin());
+  }
+  return news;
+}
+
+bool DatabaseMoves::is_any_cut() const {
+  return std::ranges::any_of(places_, [](const Place& place) { return !place.cut.is_none(); });
+}
+
+bool DatabaseMoves::holds(std::uint32_t database, base::Instant now) const {
+  return database < places_.size() && now < places_[database].held_until.value_or(now);
+}
+
+bool DatabaseMoves::holds_any(base::Instant now) const {
+  return std::ranges::any_of(
+      places_, [now](const Place& place) { return now < place.held_until.value_or(now); });
+}
+
+std::optional<std::uint32_t> DatabaseMoves::number_of(model::KeyspaceId keyspace) const {
+  if (!model::is_partitioned(keyspace)) {
+    return database_of(keyspace);
+  }
+  const auto found = numbers_.find(keyspace);
+  return found == numbers_.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool has_moved(const ServerContext& server, model::KeyspaceId keyspace) {
+  return server.moves.count() != 0 && place_now(server, keyspace) != keyspace;
+}
+
+std::optional<std::string> relocate(const ServerContext& server, base::ByteView command) {
+  using codec::OpCode;
+  const auto operations = codec::operations_of(command);
+  if (!operations.has_value()) {
+    return std::nullopt;
+  }
+  codec::CommandBuilder relocated;
+  for (codec::Operation operation : *operations) {
+    const OpCode code = operation.code;
+    if (code == OpCode::scan || code == OpCode::count || code == OpCode::swap_keyspaces) {
+      return std::nullopt;
+    }
+    if (code == OpCode::check_version && has_moved(server, operation.keyspace)) {
+      operation.number = -1;  // no key has it
+    }
+    operation.keyspace = place_now(server, operation.keyspace);
+    operation.keyspace2 = place_now(server, operation.keyspace2);
+    if (code != OpCode::run_script) {
+      relocated.add(operation);
+    } else if (!add_relocated_script(server, operation, relocated)) {
+      return std::nullopt;
+    }
+  }
+  return relocated.take();
+}
+
+base::Error explain_by_move(const ServerContext& server, base::ByteView command,
+                            const base::Error& error) {
+  codec::CommandReader reader(command);
+  for (codec::Operation each;
+       error.code == base::ErrorCode::not_found && reader.next(each).value_or(false);) {
+    // A backup asks for the keyspace itself, not for a database's number: that one is gone for
+    // good.
+    if (each.code == codec::OpCode::fix_moment || each.code == codec::OpCode::past_rows) {
+      break;
+    }
+    if (has_moved(server, each.keyspace) || has_moved(server, each.keyspace2)) {
+      return {base::ErrorCode::database_moves, {}};
+    }
+  }
+  return error;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,109 @@
+#include "gateway/resp/database/databases.h"
+
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/errors.h"
+
+#include <fmt/format.h>
+
+#include <limits>
+
+namespace ostraka::gateway::resp {
+
+DatabaseChoice choose_database(const ServerContext& server, base::ByteView word) {
+  const auto number = codec::parse_resp_integer(word);
+  if (!number) {
+    return std::unexpected(text::kNotInteger);
+  }
+  if (server.options.cluster != nullptr) {
+    return *number == 0 ? DatabaseChoice(current_database(server, {}))
+                        : std::unexpected(text::kNoSelect);
+  }
+  if (*number < 0 || *number > std::numeric_limits<std::uint32_t>::max()) {
+    return std::unexpected(text::kDatabase);
+  }
+  const auto index = static_cast<std::uint32_t>(*number);
+  const auto database = server.router.database(index);
+  if (!database) {
+    // The keyspace may be in the part of the log that a restarted node has not applied yet.
+    const bool is_certain = server.router.knows_databases() && !server.info.is_catching_up();
+    return std::unexpected(is_certain ? text::kDatabase : text::kDatabaseEarly);
+  }
+  return ChosenDatabase{
+      .number = index, .keyspace = database->keyspace, .partition = database->partition};
+}
+
+bool is_transient(const DatabaseChoice& choice) {
+  return !choice && choice.error() == text::kDatabaseEarly;
+}
+
+std::string_view check_selects_of_transaction(const ServerContext& server, ClientState& client) {
+  std::string_view refusal;
+  bool is_suspended = client.database.is_suspended;
+  bool ends_elsewhere = false;
+  for (const QueuedCommand& queued : client.transaction.queue) {
+    if (queued.id != CommandId::select) {
+      if (is_suspended && refusal.empty() && spec_of(queued.id).scope != Scope::local) {
+        refusal = text::kNoDatabase;
+      }
+      continue;
+    }
+    const DatabaseChoice choice = choose_database(server, queued.words[1]);
+    if (choice) {
+      is_suspended = false;
+      ends_elsewhere = choice->number != client.database.number;
+    } else if (is_transient(choice)) {
+      refusal = choice.error();
+      ends_elsewhere = true;
+    }
+  }
+  client.database.is_suspended |= !refusal.empty() && ends_elsewhere;
+  return refusal;
+}
+
+void select(const DatabaseChoice& choice, ClientState& client, codec::RespWriter& reply) {
+  if (choice) {
+    client.database = *choice;
+    reply.simple("OK");
+  } else {
+    client.database.is_suspended |= is_transient(choice);
+    reply.error(choice.error());
+  }
+}
+
+ChosenDatabase current_database(const ServerContext& server, const ChosenDatabase& chosen) {
+  if (server.options.cluster == nullptr) {
+    const auto now =
+        chosen.number < kDatabases ? server.router.database(chosen.number) : std::nullopt;
+    return now ? ChosenDatabase{.number = chosen.number,
+                                .keyspace = now->keyspace,
+                                .partition = now->partition,
+                                .is_suspended = chosen.is_suspended}
+               : chosen;
+  }
+  return {.number = 0,
+          .keyspace = server.options.cluster->keyspace().value_or(model::KeyspaceId()),
+          .partition = model::Partition::slots};
+}
+
+void listen_to_cut_databases(ServerContext& server) {
+  if (server.moves.is_any_cut()) {
+    static_cast<void>(server.tracking.may_keep_of_shards());
+  }
+}
+
+std::string missing_database(const ServerContext& server, const ChosenDatabase& database) {
+  if (!database.is_cut()) {
+    return {};
+  }
+  if (server.options.cluster != nullptr) {
+    return database.keyspace.is_none() ? "CLUSTERDOWN The keyspace of this address does not exist"
+                                       : std::string();
+  }
+  const auto now = server.router.database(database.number);
+  return now && now->keyspace == database.keyspace
+             ? std::string()
+             : fmt::format("ERR the keyspace of database {} was dropped: SELECT another one",
+                           database.number);
+}
+
+}  // namespace ostraka::gateway::resp

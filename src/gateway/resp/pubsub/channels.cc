@@ -1,0 +1,219 @@
+#include "gateway/resp/pubsub/channels.h"
+
+#include "base/assert.h"
+#include "base/glob.h"
+#include "gateway/resp/cluster/cluster_view.h"
+
+#include <algorithm>
+
+namespace ostraka::gateway::resp {
+
+using codec::ChannelKind;
+
+namespace {
+
+constexpr std::string_view kKeyEvents = "notify-keyspace-events";
+
+// What follows the '@' of a channel for events of keys; empty of any other channel.
+base::ByteView database_part_of(const codec::PublishedMessage& message) {
+  for (const std::string_view prefix : {"__keyspace@", "__keyevent@"}) {
+    if (message.kind == ChannelKind::channel && message.channel.starts_with(prefix)) {
+      return message.channel.substr(prefix.size());
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+base::ByteView ChannelMessage::encoded(codec::RespProtocol protocol) {
+  std::string& text = encoded_[protocol == codec::RespProtocol::resp3 ? 1 : 0];
+  if (text.empty()) {
+    codec::RespWriter writer(text, protocol);
+    writer.push(kind_ == ChannelKind::pattern ? 4 : 3);
+    if (kind_ == ChannelKind::pattern) {
+      writer.bulk("pmessage");
+      writer.bulk(pattern_);
+    } else {
+      writer.bulk(kind_ == ChannelKind::shard ? "smessage" : "message");
+    }
+    writer.bulk(message_.channel);
+    writer.bulk(message_.message);
+  }
+  return text;
+}
+
+Channels::Channel& Channels::channel(ChannelKind kind, base::ByteView name) {
+  Names& names = of(kind);
+  const auto found = names.find(name);
+  return found != names.end() ? found->second : names[std::string(name)];
+}
+
+void Channels::drop_if_unused(ChannelKind kind, Names::iterator at) {
+  if (at->second.here.empty() && at->second.elsewhere == 0) {
+    of(kind).erase(at);
+  }
+}
+
+void Channels::tell(ChannelKind kind, base::ByteView name, const Channel& channel) {
+  if (peers_ != nullptr) {
+    peers_->tell({.kind = kind, .name = name, .count = channel.here.size()});
+  }
+}
+
+void Channels::subscribe(ChannelKind kind, base::ByteView name, ChannelListener& listener) {
+  Channel& there = channel(kind, name);
+  there.here.push_back(&listener);
+  has_cluster_listeners_ = has_cluster_listeners_ || listener.cluster != nullptr;
+  tell(kind, name, there);
+}
+
+void Channels::unsubscribe(ChannelKind kind, base::ByteView name, ChannelListener& listener) {
+  const auto found = of(kind).find(name);
+  OSTRAKA_ASSERT(found != of(kind).end(), "who listens is known");
+  std::erase(found->second.here, &listener);
+  tell(kind, name, found->second);
+  drop_if_unused(kind, found);
+}
+
+template <class Wants>
+std::uint64_t Channels::deliver_to(const codec::PublishedMessage& message, const Wants& wants) {
+  std::uint64_t receivers = 0;
+  const auto give = [&](const Channel& channel, ChannelMessage& form, bool by_pattern) {
+    for (ChannelListener* const listener : channel.here) {
+      if (wants(*listener, by_pattern)) {
+        listener->on_message(form);
+        ++receivers;
+      }
+    }
+    receivers += channel.elsewhere;
+  };
+  const Names& names = of(message.kind);
+  if (const auto found = names.find(message.channel); found != names.end()) {
+    ChannelMessage form(message.kind, {}, message);
+    give(found->second, form, /*by_pattern=*/false);
+  }
+  if (message.kind == ChannelKind::channel) {
+    for (const auto& [pattern, channel] : of(ChannelKind::pattern)) {
+      if (base::glob_matches(pattern, message.channel)) {
+        ChannelMessage form(ChannelKind::pattern, pattern, message);
+        give(channel, form, /*by_pattern=*/true);
+      }
+    }
+  }
+  return receivers;
+}
+
+// At a cluster address database 0 is its keyspace, whose events come by deliver_to_cluster(). The
+// events of another database are given there only to whoever names their channel.
+std::uint64_t Channels::deliver_here(const codec::PublishedMessage& message) {
+  const base::ByteView database = has_cluster_listeners_ ? database_part_of(message) : "";
+  return deliver_to(message, [database](const ChannelListener& listener, bool by_pattern) {
+    return listener.cluster == nullptr || database.empty() ||
+           (!by_pattern && !database.starts_with("0__"));
+  });
+}
+
+void Channels::deliver_to_cluster(model::KeyspaceId keyspace,
+                                  const codec::PublishedMessage& message) {
+  deliver_to(message, [keyspace](const ChannelListener& listener, bool /*by_pattern*/) {
+    return listener.cluster != nullptr && listener.cluster->keyspace() == keyspace;
+  });
+}
+
+std::uint64_t Channels::publish(const codec::PublishedMessage& message) {
+  if (peers_ != nullptr) {
+    peers_->publish(message);
+  }
+  return deliver_here(message);
+}
+
+void Channels::deliver(const codec::PublishedMessage& message) {
+  if (message.kind != ChannelKind::pattern) {
+    static_cast<void>(deliver_here(message));
+  }
+}
+
+void Channels::set_key_events(std::uint16_t classes, base::WallTime now) {
+  constexpr int kBits = 16;
+  const auto time = static_cast<std::uint64_t>(now.as_milliseconds());
+  key_events_ = (std::max(time, (key_events_ >> kBits) + 1) << kBits) | classes;
+  if (peers_ != nullptr) {
+    peers_->tell({.kind = ChannelKind::setting, .name = kKeyEvents, .count = key_events_});
+  }
+}
+
+void Channels::note_elsewhere(model::NodeId node, const codec::ListenerCount& count) {
+  if (count.kind == ChannelKind::setting) {
+    key_events_ = std::max(key_events_, count.name == kKeyEvents ? count.count : 0);
+    return;
+  }
+  Elsewhere& known = elsewhere_[node];
+  const auto found = known.find({count.kind, std::string(count.name)});
+  const std::uint64_t before = found == known.end() ? 0 : found->second;
+  if (before == count.count || (found == known.end() && names_elsewhere_ >= kNamesElsewhereMax)) {
+    return;
+  }
+  channel(count.kind, count.name).elsewhere += count.count - before;
+  if (count.count == 0) {
+    known.erase(found);
+    --names_elsewhere_;
+    drop_if_unused(count.kind, of(count.kind).find(count.name));
+  } else if (found == known.end()) {
+    known.emplace(std::pair(count.kind, std::string(count.name)), count.count);
+    ++names_elsewhere_;
+  } else {
+    found->second = count.count;
+  }
+}
+
+void Channels::forget(model::NodeId node) {
+  const auto known = elsewhere_.find(node);
+  if (known == elsewhere_.end()) {
+    return;
+  }
+  for (const auto& [name, count] : known->second) {
+    const auto found = of(name.first).find(name.second);
+    found->second.elsewhere -= count;
+    drop_if_unused(name.first, found);
+  }
+  names_elsewhere_ -= known->second.size();
+  elsewhere_.erase(known);
+}
+
+std::uint64_t Channels::receivers(ChannelKind kind, base::ByteView channel) const {
+  std::uint64_t count = listeners(kind, channel);
+  if (kind == ChannelKind::channel) {
+    for (const auto& [pattern, there] : of(ChannelKind::pattern)) {
+      count += base::glob_matches(pattern, channel) ? there.here.size() + there.elsewhere : 0;
+    }
+  }
+  return count;
+}
+
+std::uint64_t Channels::listeners(ChannelKind kind, base::ByteView name) const {
+  const auto found = of(kind).find(name);
+  return found == of(kind).end() ? 0 : found->second.here.size() + found->second.elsewhere;
+}
+
+void Channels::visit(ChannelKind kind, const std::function<void(base::ByteView)>& visitor) const {
+  for (const auto& [name, channel] : of(kind)) {
+    visitor(name);
+  }
+}
+
+void Channels::visit_here(const std::function<void(const codec::ListenerCount&)>& visitor) const {
+  if (key_events_ != 0) {
+    visitor({.kind = ChannelKind::setting, .name = kKeyEvents, .count = key_events_});
+  }
+  for (std::size_t kind = 0; kind < names_.size(); ++kind) {
+    for (const auto& [name, channel] : names_[kind]) {
+      if (!channel.here.empty()) {
+        visitor(
+            {.kind = static_cast<ChannelKind>(kind), .name = name, .count = channel.here.size()});
+      }
+    }
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,52 @@
+#include "gateway/resp/pubsub/publishing.h"
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// Neither a reply nor a transaction's answer begins with it.
+constexpr char kAttached = '\xff';
+
+}  // namespace
+
+void attach_messages(base::ByteView messages, std::string& answer) {
+  if (messages.empty()) {
+    return;
+  }
+  std::string whole(1, kAttached);
+  base::Writer writer(whole);
+  writer.bytes(messages);
+  writer.raw(answer);
+  answer = std::move(whole);
+}
+
+base::ByteView attached_messages(base::ByteView answer) {
+  return answer.starts_with(kAttached) ? base::Reader(answer.substr(1)).bytes() : base::ByteView();
+}
+
+void publish_messages(base::ByteView messages, Channels& channels) {
+  base::Reader in(messages);
+  while (const auto message = codec::next_message(in)) {
+    static_cast<void>(channels.publish(*message));
+  }
+}
+
+base::ByteView detach_messages(base::ByteView answer, Channels* channels) {
+  if (!answer.starts_with(kAttached)) {
+    return answer;
+  }
+  base::Reader in(answer.substr(1));
+  const base::ByteView messages = in.bytes();
+  if (channels != nullptr) {
+    publish_messages(messages, *channels);
+  }
+  return in.rest();
+}
+
+void publish_attached(codec::ResultReader results, Channels& channels) {
+  codec::ResultValue answer;
+  if (results.next(answer).value_or(false) && answer.kind == codec::ValueKind::bytes) {
+    static_cast<void>(detach_messages(answer.bytes, &channels));
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,321 @@
+#include "gateway/resp/script/script_client.h"
+
+#include "codec/command/result_value.h"
+#include "gateway/resp/acl/command_catalog.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/acl/command_permissions.h"
+#include "gateway/resp/database/colocation.h"
+#include "gateway/resp/txn/transaction_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+constexpr std::string_view kUnknown = "ERR Unknown Redis command called from script";
+constexpr std::string_view kArity = "ERR Wrong number of args calling Redis command from script";
+constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
+constexpr std::string_view kReadOnly = "ERR Write commands are not allowed from read-only scripts.";
+constexpr std::string_view kNoKeyNamed =
+    "CROSSSLOT In a database that is cut into shards a script has to be called with one of the "
+    "keys "
+    "that it uses";
+
+}  // namespace
+
+ScriptClient::ScriptClient(ServerContext& server, port::ScriptState& state, bool has_one_database,
+                           std::shared_ptr<const auth::User> user)
+    : server_(server), state_(state), has_one_database_(has_one_database), user_(std::move(user)) {
+  client_.authenticated = true;
+}
+
+void ScriptClient::begin(const ScriptStep& step) {
+  step_ = &step;
+  is_read_only_ = step.is_read_only;
+  client_.database = step.database;
+}
+
+bool ScriptClient::knows(std::span<const base::ByteView> words) {
+  return find_called(words) != nullptr;
+}
+
+bool ScriptClient::may_call(std::span<const base::ByteView> words) {
+  if (user_ == nullptr) {
+    return true;
+  }
+  const CommandSpec& spec = *find_called(words);
+  return arity_matches(spec, words.size()) ? !missing_right(*user_, spec, words).any
+                                           : user_->may_run(catalog_index(spec.id));
+}
+
+void ScriptClient::call(std::span<const base::ByteView> words, port::ReplyForm form,
+                        std::string& out) {
+  client_.protocol =
+      form == port::ReplyForm::resp3 ? codec::RespProtocol::resp3 : codec::RespProtocol::resp2;
+  codec::RespWriter reply(out, client_.protocol);
+  const CommandSpec* const spec = find_called(words);
+  if (spec == nullptr) {
+    reply.error(kUnknown);
+  } else if (!arity_matches(*spec, words.size())) {
+    reply.error(kArity);
+  } else if (has_flag(*spec, "noscript")) {
+    reply.error(kNotAllowed);
+  } else if (is_read_only_ && (is_write(spec->id) || publishes(spec->id))) {
+    reply.error(kReadOnly);
+  } else if (handler_of(spec->id).blocks_with != nullptr &&
+             handler_of(spec->id).blocks_with(words)) {
+    reply.error("ERR " + std::string(words[0]) +
+                " command is not allowed with BLOCK option from scripts");
+  } else if (const auth::MissingRight missing =
+                 user_ == nullptr ? auth::MissingRight() : missing_right(*user_, *spec, words);
+             missing.any) {
+    reply.error(refusal_to_script(missing));
+  } else {
+    execute(*spec, words, reply);
+  }
+}
+
+void ScriptClient::run(const ScriptStep& command, codec::RespProtocol protocol, std::string& out) {
+  begin(command);
+  client_.protocol = protocol;
+  codec::RespWriter reply(out, protocol);
+  const CommandSpec* const spec = find_called(command.words);
+  if (spec == nullptr || !arity_matches(*spec, command.words.size())) {
+    reply.error(kUnknown);  // its own node knew it: of another release
+    return;
+  }
+  execute(*spec, command.words, reply);
+}
+
+std::optional<std::string> ScriptClient::find_row(const std::string& key) {
+  std::string unused;
+  codec::RespWriter reply(unused, codec::RespProtocol::resp2);
+  builder_.add({.code = codec::OpCode::get, .keyspace = kFunctionKeyspace, .key = key});
+  if (!ask(results_, reply)) {
+    return std::nullopt;
+  }
+  codec::ResultReader reader(results_);
+  codec::ResultValue value;
+  const auto more = reader.next(value);
+  return more.has_value() && *more && value.kind == codec::ValueKind::bytes
+             ? std::optional<std::string>(value.bytes)
+             : std::nullopt;
+}
+
+// Rows have names as they were registered, so one in other letters has to be looked for.
+std::optional<std::string> ScriptClient::find_in_any_case(std::string& function) {
+  constexpr std::int64_t kRowsPerCall = 1000;
+  std::string unused;
+  codec::RespWriter reply(unused, codec::RespProtocol::resp2);
+  for (std::string from = function_key({}); !from.empty();) {
+    builder_.add({.code = codec::OpCode::scan,
+                  .keyspace = kFunctionKeyspace,
+                  .number = kRowsPerCall,
+                  .key = from,
+                  .key2 = function_key("\xff")});
+    if (!ask(results_, reply)) {
+      break;
+    }
+    codec::ResultReader reader(results_);
+    codec::ResultValue value;
+    codec::ResultValue next;
+    const bool is_page = reader.take(value) && reader.take(next) && reader.take(value);
+    while (is_page && reader.take(value)) {
+      if (equals_ignoring_case(value.bytes.substr(1), function)) {
+        function = value.bytes.substr(1);
+        return find_row(function_key(function));
+      }
+    }
+    from = next.bytes;
+  }
+  return std::nullopt;
+}
+
+std::string ScriptClient::find_function(const ScriptStep& step, Library& library,
+                                        std::string& registered) {
+  begin_asking();
+  registered = step.text;
+  std::optional<std::string> name = find_row(function_key(registered));
+  if (!name && !state_.is_over_shards()) {
+    name = find_in_any_case(registered);
+  }
+  const std::optional<std::string> row = name ? find_row(library_key(*name)) : std::nullopt;
+  std::optional<Library> found = row ? decode_library(*row) : std::nullopt;
+  if (!found) {
+    return "ERR Function not found";
+  }
+  library = std::move(*found);
+  const auto function =
+      std::ranges::find(library.functions, registered, &port::ScriptFunction::name);
+  const bool no_writes = function != library.functions.end() &&
+                         std::ranges::find(function->flags, "no-writes") != function->flags.end();
+  if (step.is_read_only && !no_writes) {
+    return "ERR Can not execute a script with write flag using *_ro command.";
+  }
+  is_read_only_ = no_writes;
+  return {};
+}
+
+bool ScriptClient::are_unchanged(std::span<const ScriptWatch> watched) {
+  if (watched.empty()) {
+    return true;
+  }
+  begin_asking();
+  for (const ScriptWatch& key : watched) {
+    builder_.add({.code = codec::OpCode::key_version, .keyspace = key.keyspace, .key = key.key});
+  }
+  std::string unused;
+  codec::RespWriter reply(unused, codec::RespProtocol::resp2);
+  if (!ask(results_, reply)) {
+    return false;
+  }
+  codec::ResultReader reader(results_);
+  return std::ranges::all_of(watched, [&reader](const ScriptWatch& key) {
+    codec::ResultValue version;
+    return reader.take(version) && version.integer == key.version;
+  });
+}
+
+// As Dispatcher::accepts() does.
+std::string ScriptClient::refusal(const CommandSpec& spec, Arguments words) const {
+  if (came_with_collections(spec.id) && !has_collections(server_)) {
+    return std::string(refusal_of_version(server_, text::kNoCollections));
+  }
+  const KeyPositions keys = key_positions(spec, words);
+  const std::size_t bytes_max = server_.options.connection.key_bytes_max;
+  for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
+    if (words[i].size() > bytes_max) {
+      return "ERR a key is longer than " + std::to_string(bytes_max) + " bytes";
+    }
+  }
+  if (has_one_database_ && spec.id == CommandId::select) {
+    return std::string(text::kNoSelect);
+  }
+  if (client_.database.is_suspended && spec.scope != Scope::local) {
+    return std::string(text::kNoDatabase);
+  }
+  if (client_.database.is_leaderless() && spec.scope != Scope::local) {
+    return std::string(kNoLeaderlessTransaction);
+  }
+  const bool is_at_home =
+      !client_.database.is_cut() && !step_->database.is_cut() && !state_.is_over_shards();
+  return is_at_home ? std::string() : refusal_of_keys(spec, words);
+}
+
+std::string ScriptClient::refusal_of_keys(const CommandSpec& spec, Arguments words) const {
+  if (spec.scope == Scope::local) {
+    return {};
+  }
+  const KeyPositions keys = key_positions(spec, words);
+  if (keys.first == 0 && has_keys(spec)) {
+    return {};  // their count is wrong, which the command will tell
+  }
+  if (spans_shards(server_)) {
+    return {};  // a leader gives a script up that needs another shard
+  }
+  if (keys.first == 0) {
+    return "ERR '" + std::string(spec.name) + "' works in scripts in databases 0 to 15 only";
+  }
+  if (!step_->is_script) {
+    return {};  // the connected node has looked at the whole transaction
+  }
+  // The leader of one shard has all that it may use.
+  if (step_->keys == 0) {
+    return std::string(kNoKeyNamed);
+  }
+  KeysTogether together;
+  together.add(step_->database, step_->words[0]);
+  for (std::size_t i = keys.first; i <= keys.last; i = keys.next(i)) {
+    together.add(client_.database, words[i]);
+  }
+  return std::string(together.refusal(true));
+}
+
+void ScriptClient::execute(const CommandSpec& spec, Arguments words, codec::RespWriter& reply) {
+  begin_asking();
+  if (const std::string reason = refusal(spec, words); !reason.empty()) {
+    reply.error(reason);
+    return;
+  }
+  const Handler& handler = handler_of(spec.id);
+  if (publishes(spec.id)) {
+    const codec::PublishedMessage message = message_of(words);
+    codec::append(message, published_);
+    reply.integer(
+        static_cast<std::int64_t>(server_.channels.receivers(message.kind, message.channel)));
+  } else if (handler.local != nullptr) {
+    LocalContext context{.server = server_, .client = client_};
+    handler.local(context, words, reply);
+  } else if (handler.job != nullptr && !has_flag(spec, "blocking")) {
+    execute_job(*handler.job(), words, reply);
+  } else if (handler.encode != nullptr) {
+    execute_plan(spec, handler.encode, words, reply);
+  } else {
+    reply.error(kNotAllowed);
+  }
+}
+
+void ScriptClient::execute_plan(const CommandSpec& spec, EncodeFunction encode, Arguments words,
+                                codec::RespWriter& reply) {
+  Plan plan(builder_);
+  if (!encode(make_encode_context(server_, client_, spec.id), words, plan)) {
+    reply.error(plan.error());
+    return;
+  }
+  if (!ask(results_, reply)) {
+    return;
+  }
+  codec::ResultReader reader(results_);
+  const std::size_t start = reply.out().size();
+  if (!render_reply(plan.render(), plan.operations(), reader, reply)) {
+    reply.out().resize(start);
+    reply.error(text::kBadResults);
+  }
+}
+
+void ScriptClient::execute_job(Job& job, Arguments words, codec::RespWriter& reply) {
+  JobContext context{.server = server_, .client = client_, .call = builder_, .reply = reply};
+  JobNext next = job.start(context, words);
+  while (next == JobNext::call) {
+    if (!ask(results_, reply)) {
+      return;
+    }
+    next = job.resume(context, results_);
+  }
+}
+
+void ScriptClient::begin_asking() {
+  if (!std::exchange(is_waiting_, false)) {
+    earlier_results_.clear();
+  }
+  asked_ = 0;
+}
+
+bool ScriptClient::ask(std::string& results, codec::RespWriter& reply) {
+  results.clear();
+  const std::string command = builder_.take();
+  if (asked_ < earlier_results_.size()) {
+    results = earlier_results_[asked_++];
+    return true;
+  }
+  if (!failure_) {
+    if (const base::Status done = state_.execute(command, results); !done.has_value()) {
+      failure_ = done.error();
+    }
+  }
+  if (failure_) {
+    reply.error(error_reply(*failure_, Effect::read_only));
+    return false;
+  }
+  is_waiting_ = state_.is_waiting();
+  if (!is_waiting_ && state_.is_over_shards()) {
+    earlier_results_.push_back(results);
+    ++asked_;
+  }
+  return !is_waiting_;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,23 @@
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
+
+namespace ostraka::gateway::resp {
+
+void answer_script_debug(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  if (equals_ignoring_case(words[2], "no")) {
+    reply.simple("OK");
+  } else {
+    refuse_by_summary(context, words, reply);
+  }
+}
+
+// Inside MULTI, where no other node can be asked.
+void answer_script_kill(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
+  if (context.server.info.kill_scripts()) {
+    reply.simple("OK");
+  } else {
+    reply.error(text::kNoScriptRuns);
+  }
+}
+
+}  // namespace ostraka::gateway::resp

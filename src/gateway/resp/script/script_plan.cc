@@ -1,0 +1,199 @@
+#include "gateway/resp/script/script_plan.h"
+
+#include "base/digest/sha1.h"
+#include "codec/resp/resp_number.h"
+#include "codec/txn/transaction.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/script/function_store.h"
+#include "gateway/resp/script/script_header.h"
+#include "gateway/resp/database/colocation.h"
+
+#include <algorithm>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// EVAL text numkeys key ... argument ...
+constexpr std::size_t kCountAt = 2;
+constexpr std::size_t kWordsAt = 3;
+
+PlannedScript refuse(std::string_view error) { return {.step = {}, .error = std::string(error)}; }
+
+bool calls_function(CommandId id) { return id == CommandId::fcall || id == CommandId::fcall_ro; }
+
+// Why the count of keys is wrong; empty: it is not.
+std::string_view refusal_of_count(CommandId id, std::optional<std::int64_t> count,
+                                  std::size_t words) {
+  if (!count) {
+    return calls_function(id) ? "ERR Bad number of keys provided" : text::kNotInteger;
+  }
+  if (*count < 0) {
+    return "ERR Number of keys can't be negative";
+  }
+  return static_cast<std::uint64_t>(*count) > words
+             ? "ERR Number of keys can't be greater than number of args"
+             : std::string_view();
+}
+
+void append_keys_of(const ScriptStep& step, std::string& names) {
+  const model::KeyspaceId keyspace = step.database.keyspace;
+  if (!step.is_script) {
+    const KeyPositions keys = key_positions(*find_called(step.words), step.words);
+    for (std::size_t i = keys.first; keys.first != 0 && i <= keys.last; i = keys.next(i)) {
+      codec::append_key_name(names, keyspace, step.words[i]);
+    }
+    return;
+  }
+  for (const base::ByteView key : step.key_words()) {
+    codec::append_key_name(names, keyspace, key);
+  }
+  if (step.keys == 0) {  // it says at least in which database it is
+    codec::append_key_name(names, keyspace, step.digest);
+  }
+  if (step.is_function) {  // its library lies in the home shard
+    codec::append_key_name(names, kFunctionKeyspace, kVersionKey);
+  }
+}
+
+}  // namespace
+
+std::string keys_named_in(const ServerContext& server, const ScriptRequest& request) {
+  const bool has_cut =
+      std::ranges::any_of(request.steps, &ChosenDatabase::is_cut, &ScriptStep::database) ||
+      std::ranges::any_of(request.watched, model::is_partitioned, &ScriptWatch::keyspace);
+  std::string names;
+  if (!has_cut || !spans_shards(server)) {
+    return names;
+  }
+  for (const ScriptWatch& watched : request.watched) {
+    codec::append_key_name(names, watched.keyspace, watched.key);
+  }
+  for (const ScriptStep& step : request.steps) {
+    append_keys_of(step, names);
+  }
+  return names;
+}
+
+bool names_script_by_digest(CommandId id) {
+  return id == CommandId::evalsha || id == CommandId::evalsha_ro;
+}
+
+std::string rights_of_scripts(const auth::User* user) {
+  return user == nullptr || user->may_do_all() ? std::string() : auth::rights_of(*user);
+}
+
+std::string digest_from(base::ByteView word) {
+  std::string digest(word.substr(0, 41));  // one more than there are in any
+  std::ranges::transform(digest, digest.begin(), [](char c) {
+    return c >= 'A' && c <= 'F' ? static_cast<char>(c + 32) : c;
+  });
+  return digest;
+}
+
+PlannedScript plan_script(const ServerContext& server, CommandId id, Arguments words,
+                          std::string& digest) {
+  if (server.options.interpreter == nullptr) {
+    return refuse("ERR this node runs no scripts");
+  }
+  if (!has_collections(server)) {
+    return refuse(refusal_of_version(server, text::kNoScripts));
+  }
+  const auto count = codec::parse_resp_integer(words[kCountAt]);
+  const std::string_view wrong_count = refusal_of_count(id, count, words.size() - kWordsAt);
+  if (!wrong_count.empty()) {
+    return refuse(wrong_count);
+  }
+  PlannedScript planned;
+  planned.step.is_script = true;
+  planned.step.keys = static_cast<std::size_t>(*count);
+  planned.step.words.assign(words.begin() + kWordsAt, words.end());
+  if (calls_function(id)) {
+    planned.step.is_function = true;
+    planned.step.is_read_only = id == CommandId::fcall_ro;
+    planned.step.text = words[1];
+    return planned;
+  }
+  base::ByteView script = words[1];
+  if (names_script_by_digest(id)) {
+    digest = digest_from(words[1]);
+    const std::string* const known = server.scripts.find(digest);
+    if (known == nullptr) {
+      return refuse(text::kNoScript);
+    }
+    script = *known;
+  } else if (script.size() > kScriptBytesMax) {
+    return refuse(text::kScriptTooLong);
+  } else {
+    digest = base::sha1_hex(script);
+  }
+  const ScriptHeader header = read_script_header(script);
+  if (!header.error.empty()) {
+    return refuse(header.error);
+  }
+  if (header.no_cluster && server.options.cluster != nullptr) {
+    return refuse("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+  }
+  const bool reads_only = id == CommandId::eval_ro || id == CommandId::evalsha_ro;
+  planned.step.is_read_only = reads_only || header.no_writes;
+  planned.step.text = header.body;
+  planned.step.digest = digest;
+  return planned;
+}
+
+bool encode_at_leader(const EncodeContext& context, Arguments words, Plan& plan) {
+  const KeyPositions keys = key_positions(spec_of(context.command), words);
+  ScriptStep step;
+  step.database = {.number = context.database_number,
+                   .keyspace = context.keyspace,
+                   .partition = context.partition};
+  step.words.assign(words.begin(), words.end());
+  ScriptRequest request{.protocol = context.protocol,
+                        .has_one_database = context.server.options.cluster != nullptr};
+  request.steps.push_back(std::move(step));
+  const std::string encoded = encode_script_request(request);
+  plan.add({.code = codec::OpCode::run_script,
+            .keyspace = context.keyspace,
+            .number = context.writer,
+            .key = words[keys.first],
+            .key2 = keys_named_in(context.server, request),
+            .value = encoded});
+  plan.render_as(Render::reply);
+  return true;
+}
+
+bool encode_script(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::string digest;
+  PlannedScript planned = plan_script(context.server, context.command, words, digest);
+  if (!planned.error.empty()) {
+    return plan.fail(planned.error);
+  }
+  if (planned.step.is_function) {
+    if (context.partition != model::Partition::whole && !spans_shards(context.server)) {
+      return plan.fail("ERR functions work in databases 0 to 15 only: use EVAL");
+    }
+  } else if (!names_script_by_digest(context.command)) {
+    context.scripts.put(digest, words[1]);
+  }
+  planned.step.database = {.number = context.database_number,
+                           .keyspace = context.keyspace,
+                           .partition = context.partition};
+  // Without a key any shard will do to begin with.
+  const base::ByteView key = planned.step.keys == 0 ? digest : planned.step.words[0];
+  const std::string rights = rights_of_scripts(context.user);
+  ScriptRequest request{.protocol = context.protocol,
+                        .has_one_database = context.server.options.cluster != nullptr,
+                        .rights = rights};
+  request.steps.push_back(std::move(planned.step));
+  const std::string encoded = encode_script_request(request);
+  plan.add({.code = codec::OpCode::run_script,
+            .keyspace = context.keyspace,
+            .number = context.writer,
+            .key = key,
+            .key2 = keys_named_in(context.server, request),
+            .value = encoded});
+  plan.render_as(Render::reply);
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

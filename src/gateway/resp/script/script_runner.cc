@@ -1,0 +1,285 @@
+#include "gateway/resp/script/script_runner.h"
+
+#include "base/assert.h"
+#include "gateway/auth/users.h"
+#include "gateway/resp/acl/command_catalog.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/pubsub/publishing.h"
+#include "gateway/resp/script/script_answer.h"
+#include "gateway/resp/script/script_client.h"
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// Commands of a transaction between two pauses.
+constexpr std::size_t kCommandsPerTurn = 256;
+// Users whose rights are kept as they were read last.
+constexpr std::size_t kKnownRightsMax = 64;
+
+bool leads_elsewhere(base::ByteView word) {
+  constexpr std::array<std::string_view, 5> kNames{"select", "move", "copy", "swapdb", "flushall"};
+  return std::ranges::any_of(kNames,
+                             [word](auto name) { return equals_ignoring_case(word, name); });
+}
+
+// Between any two quotes: to tell strings from what is between them would take a parser.
+bool quotes_way_elsewhere(base::ByteView text) {
+  for (const char quote : {'\'', '"'}) {
+    for (std::size_t from = text.find(quote); from != base::ByteView::npos;) {
+      const std::size_t to = text.find(quote, from + 1);
+      if (leads_elsewhere(text.substr(from + 1, to - from - 1))) {
+        return true;
+      }
+      from = to;
+    }
+  }
+  return false;
+}
+
+// What commands ask a router for, beside their results.
+class TimeOfState final : public router::Router {
+ public:
+  explicit TimeOfState(std::function<router::Router&()> node) : node_(std::move(node)) {}
+
+  std::unique_ptr<router::Session> open_session() override {
+    OSTRAKA_UNREACHABLE("a script has its state");
+  }
+  void wait(router::Waiter& /*waiter*/) override { OSTRAKA_UNREACHABLE("a script never waits"); }
+  void leave(router::Waiter& /*waiter*/) override { OSTRAKA_UNREACHABLE("a script never waits"); }
+  base::WallTime log_time_now() override { return now; }
+  bool has_transactions() override { return !has_one_database && node_().has_transactions(); }
+  bool refuse_write() override { return false; }
+  bool ready() const override { return true; }
+  std::optional<router::Database> database(std::uint32_t number) const override {
+    return node_().database(number);
+  }
+  bool knows_databases() const override { return node_().knows_databases(); }
+
+  base::WallTime now;             // of the entry that the script becomes
+  bool has_one_database = false;  // its client has come to an address for Redis Cluster
+
+ private:
+  std::function<router::Router&()> node_;
+};
+
+}  // namespace
+
+// A server without connections, which is what commands see of this node.
+class ScriptRunner::Shared {
+ public:
+  Shared(const Parts& parts, Options options)
+      : interpreter(parts.interpreter),
+        time(parts.router),
+        memory_(parts.executor, options.memory_bytes_max),
+        server{.executor = parts.executor,
+               .router = time,
+               .info = parts.info,
+               .memory = memory_,
+               .channels = options.channels == nullptr ? no_channels_ : *options.channels,
+               .tracking = no_tracking_,
+               .options = std::move(options),
+               .statistics = {},
+               .prng = base::Prng(0),
+               .cursors = CursorCache(),
+               .address = {},
+               .draining = false,
+               .visit_clients = [](const auto& /*visit*/) {}} {
+    server.options.cluster = nullptr;  // each script says which database it has
+    server.prng = base::Prng(server.options.seed);
+  }
+
+  port::Interpreter& interpreter;
+  TimeOfState time;
+
+  // Null: it may do everything.
+  std::shared_ptr<const auth::User> user_with(base::ByteView rights) {
+    if (rights.empty()) {
+      return nullptr;
+    }
+    auto found = known_rights_.find(rights);
+    if (found == known_rights_.end()) {
+      if (known_rights_.size() == kKnownRightsMax) {
+        known_rights_.clear();
+      }
+      auto user = std::make_shared<auth::User>();
+      // A right that this release does not know is none.
+      for (const base::ByteView rule : auth::words_of_rights(rights)) {
+        static_cast<void>(auth::apply_rule(command_catalog(), *user, rule));
+      }
+      found = known_rights_.emplace(rights, std::move(user)).first;
+    }
+    return found->second;
+  }
+
+ private:
+  ClientMemory memory_;
+  Channels no_channels_;
+  Tracking no_tracking_;
+  std::map<std::string, std::shared_ptr<const auth::User>, std::less<>> known_rights_;
+
+ public:
+  ServerContext server;
+};
+
+class ScriptRunner::Run final : public port::ScriptRun {
+ public:
+  Run(Shared& shared, std::string encoded, port::ScriptState& state)
+      : shared_(shared),
+        encoded_(std::move(encoded)),
+        request_(decode_script_request(encoded_)),
+        state_(state),
+        client_(shared.server, state, request_.has_value() && request_->has_one_database,
+                shared.user_with(request_.has_value() ? request_->rights : base::ByteView())) {}
+
+  bool advance() override {
+    shared_.time.now = state_.log_time();
+    if (!request_.has_value()) {
+      fail(request_.error());
+      return true;
+    }
+    shared_.time.has_one_database = request_->has_one_database;
+    if (!has_begun_ && !has_watched_keys()) {
+      return !client_.is_waiting();
+    }
+    has_begun_ = true;
+    for (std::size_t done = 0; at_ < request_->steps.size(); ++done) {
+      if (done == kCommandsPerTurn || !finish_step(request_->steps[at_])) {
+        return false;
+      }
+      ++at_;
+    }
+    if (client_.failure()) {
+      fail(*client_.failure());
+    } else {
+      attach_messages(client_.published(), answer_);
+    }
+    return true;
+  }
+
+  std::string take_answer() override { return std::move(answer_); }
+
+ private:
+  void fail(const base::Error& error) {
+    answer_.clear();
+    std::string reply;
+    codec::RespWriter(reply, codec::RespProtocol::resp2)
+        .error(error_reply(error, Effect::read_only));
+    if (request_.has_value() && request_->is_transaction) {
+      begin_transaction_answer(TransactionOutcome::failed, answer_);
+      append_transaction_reply(reply, answer_);
+    } else {
+      answer_ = std::move(reply);
+    }
+  }
+
+  // False: the transaction is over, or pauses.
+  bool has_watched_keys() {
+    if (!request_->is_transaction) {
+      return true;
+    }
+    const bool are_unchanged = client_.are_unchanged(request_->watched);
+    if (client_.failure()) {
+      fail(*client_.failure());
+    } else if (!client_.is_waiting()) {
+      begin_transaction_answer(
+          are_unchanged ? TransactionOutcome::done : TransactionOutcome::aborted, answer_);
+    }
+    return are_unchanged;
+  }
+
+  // False: it pauses.
+  bool finish_step(const ScriptStep& step) {
+    std::string reply;
+    if (!step.is_script) {
+      client_.run(step, request_->protocol, reply);
+    } else {
+      if (running_ == nullptr && !begin_script(step, reply)) {
+        return take_reply(std::move(reply));
+      }
+      if (!running_->advance()) {
+        return false;
+      }
+      reply = running_->take_answer();
+      running_.reset();
+    }
+    return take_reply(std::move(reply));
+  }
+
+  // False: there is none yet, and the step will be begun again.
+  bool take_reply(std::string reply) {
+    if (client_.is_waiting()) {
+      return false;
+    }
+    if (request_->is_transaction) {
+      append_transaction_reply(reply, answer_);
+    } else {
+      answer_ = std::move(reply);
+    }
+    return true;
+  }
+
+  // False: answered, unless its library has yet to come.
+  bool begin_script(const ScriptStep& step, std::string& reply) {
+    client_.begin(step);
+    program_ = {.text = step.text,
+                .digest = step.digest,
+                .keys = step.key_words(),
+                .arguments = step.argument_words(),
+                .form = request_->protocol == codec::RespProtocol::resp3 ? port::ReplyForm::resp3
+                                                                         : port::ReplyForm::resp2};
+    if (step.is_function) {
+      const std::string error = client_.find_function(step, library_, function_);
+      if (!error.empty()) {
+        codec::RespWriter(reply, request_->protocol).error(error);
+        return false;
+      }
+      program_.text = body_of(library_.code);
+      program_.digest = library_.digest;
+      program_.function = function_;
+    }
+    running_ = shared_.interpreter.begin(program_, client_);
+    return true;
+  }
+
+  Shared& shared_;
+  std::string encoded_;
+  base::Result<ScriptRequest> request_;
+  port::ScriptState& state_;
+  ScriptClient client_;
+  port::ScriptProgram program_;
+  Library library_;       // of the function that runs
+  std::string function_;  // its name there
+  std::size_t at_ = 0;    // the step that runs
+  bool has_begun_ = false;
+  std::string answer_;
+  std::unique_ptr<port::ScriptRun> running_;  // last: it uses the others
+};
+
+ScriptRunner::ScriptRunner(const Parts& parts, Options options)
+    : shared_(std::make_unique<Shared>(parts, std::move(options))) {}
+
+ScriptRunner::~ScriptRunner() = default;
+
+std::unique_ptr<port::ScriptRun> ScriptRunner::begin(model::KeyspaceId /*keyspace*/,
+                                                     base::ByteView script,
+                                                     port::ScriptState& state) {
+  return std::make_unique<Run>(*shared_, std::string(script), state);
+}
+
+bool ScriptRunner::names_other_keyspaces(base::ByteView script) const {
+  const base::Result<ScriptRequest> request = decode_script_request(script);
+  return request.has_value() && std::ranges::any_of(request->steps, [](const ScriptStep& step) {
+           return quotes_way_elsewhere(step.text) ||
+                  std::ranges::any_of(step.words, leads_elsewhere);
+         });
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,287 @@
+#include "base/glob.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/local.h"
+#include "gateway/resp/pubsub/keyspace_notifications.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::RespWriter;
+
+using ReadSetting = std::string (*)(const ServerContext&);
+// False: the text is not a value of the setting.
+using WriteSetting = bool (*)(Options&, std::int64_t);
+
+struct Setting {
+  std::string_view name;
+  ReadSetting read;
+  WriteSetting write;  // null: fixed
+  // Of one that is text, and the same on all nodes.
+  std::string_view (*error_of)(base::ByteView value) = nullptr;  // empty: it may have this value
+  void (*give)(ServerContext&, base::ByteView value) = nullptr;
+};
+
+std::string number(std::uint64_t value) { return fmt::format("{}", value); }
+
+bool write_clients_max(Options& options, std::int64_t value) {
+  if (value < 1 || value > std::numeric_limits<std::int32_t>::max()) {
+    return false;
+  }
+  options.clients_max = static_cast<std::uint32_t>(value);
+  return true;
+}
+
+bool write_idle_max(Options& options, std::int64_t value) {
+  if (value < 0 || value > std::numeric_limits<std::int32_t>::max()) {
+    return false;
+  }
+  options.idle_max = base::Duration::seconds(value);
+  return true;
+}
+
+bool write_staleness_max(Options& options, std::int64_t value) {
+  if (value < 0 || value > std::numeric_limits<std::int32_t>::max()) {
+    return false;
+  }
+  options.readonly_staleness_max = base::Duration::milliseconds(value);
+  return true;
+}
+
+// Redis' way to say that nothing is slow.
+constexpr std::int64_t kNoSlowLog = -1;
+constexpr std::int64_t kNoLatencyEvents = 0;
+
+bool write_slow_log_from(Options& options, std::int64_t value) {
+  if (value < kNoSlowLog || value > kNeverSlow.as_microseconds()) {
+    return false;
+  }
+  options.slow_log_from = value == kNoSlowLog ? kNeverSlow : base::Duration::microseconds(value);
+  return true;
+}
+
+bool write_slow_log_entries_max(Options& options, std::int64_t value) {
+  if (value < 0) {
+    return false;
+  }
+  options.slow_log_entries_max = static_cast<std::size_t>(value);
+  return true;
+}
+
+bool write_latency_event_from(Options& options, std::int64_t value) {
+  if (value < 0 || value > kNeverSlow.as_milliseconds()) {
+    return false;
+  }
+  options.latency_event_from =
+      value == kNoLatencyEvents ? kNeverSlow : base::Duration::milliseconds(value);
+  return true;
+}
+
+bool write_tracked_keys(Options& options, std::int64_t value) {
+  if (value < 0) {
+    return false;
+  }
+  options.tracked_keys_max = static_cast<std::size_t>(value);
+  return true;
+}
+
+std::string_view error_of_key_events(base::ByteView value) {
+  return parse_event_classes(value) ? std::string_view()
+                                    : "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
+}
+
+void give_key_events(ServerContext& server, base::ByteView value) {
+  server.channels.set_key_events(parse_event_classes(value).value_or(0),
+                                 server.router.log_time_now());
+}
+
+// How Redis packs collections in its memory. Programs that tune it at their start would stop at a
+// refusal, so the numbers are kept and told again; nothing depends on them.
+template <std::int64_t Packing::* field>
+constexpr Setting packing(std::string_view name) {
+  return {name, [](const ServerContext& s) { return fmt::format("{}", s.options.packing.*field); },
+          [](Options& options, std::int64_t value) {
+            options.packing.*field = value;
+            return value >= 0 || field == &Packing::list_size;
+          }};
+}
+
+// Names that clients read, with the value that says how this server behaves. Sorted.
+constexpr Setting kSettings[] = {
+    {"appendfsync", [](const ServerContext&) { return std::string("always"); }, nullptr},
+    {"appendonly", [](const ServerContext&) { return std::string("yes"); }, nullptr},
+    {"cluster-enabled",
+     [](const ServerContext& s) {
+       return std::string(s.options.cluster == nullptr ? "no" : "yes");
+     },
+     nullptr},
+    // Each shard answers as long as it can.
+    {"cluster-require-full-coverage", [](const ServerContext&) { return std::string("no"); },
+     nullptr},
+    {"databases", [](const ServerContext&) { return number(kDatabases); }, nullptr},
+    packing<&Packing::hash_entries>("hash-max-listpack-entries"),
+    packing<&Packing::hash_value>("hash-max-listpack-value"),
+    packing<&Packing::hash_entries>("hash-max-ziplist-entries"),
+    packing<&Packing::hash_value>("hash-max-ziplist-value"),
+    {"io-threads", [](const ServerContext&) { return std::string("1"); }, nullptr},
+    {"latency-monitor-threshold",
+     [](const ServerContext& s) {
+       const base::Duration from = s.options.latency_event_from;
+       return fmt::format("{}", from == kNeverSlow ? kNoLatencyEvents : from.as_milliseconds());
+     },
+     write_latency_event_from},
+    packing<&Packing::list_depth>("list-compress-depth"),
+    packing<&Packing::list_size>("list-max-listpack-size"),
+    packing<&Packing::list_size>("list-max-ziplist-size"),
+    {"maxclients", [](const ServerContext& s) { return number(s.options.clients_max); },
+     write_clients_max},
+    {"maxmemory", [](const ServerContext&) { return std::string("0"); }, nullptr},
+    {"maxmemory-clients", [](const ServerContext& s) { return number(s.options.memory_bytes_max); },
+     nullptr},
+    {"maxmemory-policy", [](const ServerContext&) { return std::string("noeviction"); }, nullptr},
+    {"notify-keyspace-events",
+     [](const ServerContext& s) { return letters_of(s.channels.key_events()); }, nullptr,
+     error_of_key_events, give_key_events},
+    {"ostraka-readonly-staleness-ms",
+     [](const ServerContext& s) {
+       return fmt::format("{}", s.options.readonly_staleness_max.as_milliseconds());
+     },
+     write_staleness_max},
+    {"port", [](const ServerContext& s) { return s.address.substr(s.address.rfind(':') + 1); },
+     nullptr},
+    {"proto-max-bulk-len",
+     [](const ServerContext& s) { return number(s.options.connection.requests.bulk_bytes_max); },
+     nullptr},
+    {"save", [](const ServerContext&) { return std::string(); }, nullptr},
+    packing<&Packing::set_entries>("set-max-intset-entries"),
+    {"slowlog-log-slower-than",
+     [](const ServerContext& s) {
+       const base::Duration from = s.options.slow_log_from;
+       return fmt::format("{}", from == kNeverSlow ? kNoSlowLog : from.as_microseconds());
+     },
+     write_slow_log_from},
+    {"slowlog-max-len",
+     [](const ServerContext& s) { return number(s.options.slow_log_entries_max); },
+     write_slow_log_entries_max},
+    packing<&Packing::stream_bytes>("stream-node-max-bytes"),
+    packing<&Packing::stream_entries>("stream-node-max-entries"),
+    {"timeout",
+     [](const ServerContext& s) {
+       return fmt::format("{}", s.options.idle_max.as_milliseconds() / 1000);
+     },
+     write_idle_max},
+    {"tracking-table-max-keys",
+     [](const ServerContext& s) { return number(s.options.tracked_keys_max); }, write_tracked_keys},
+    packing<&Packing::zset_entries>("zset-max-listpack-entries"),
+    packing<&Packing::zset_value>("zset-max-listpack-value"),
+    packing<&Packing::zset_entries>("zset-max-ziplist-entries"),
+    packing<&Packing::zset_value>("zset-max-ziplist-value"),
+};
+
+const Setting* find_setting(base::ByteView name) {
+  for (const Setting& setting : kSettings) {
+    if (equals_ignoring_case(setting.name, name)) {
+      return &setting;
+    }
+  }
+  return nullptr;
+}
+
+// Empty when the value was taken, else the reason.
+std::string apply_setting(ServerContext& server, const Setting& setting, base::ByteView value) {
+  // Writing what is there already is harmless, and clients do it.
+  if (setting.read(server) == value) {
+    return {};
+  }
+  if (setting.error_of != nullptr) {
+    return std::string(setting.error_of(value));  // given when all others have been taken
+  }
+  if (setting.write == nullptr) {
+    return "can't set immutable config";
+  }
+  const auto parsed = codec::parse_resp_integer(value);
+  if (!parsed || !setting.write(server.options, *parsed)) {
+    return "argument couldn't be parsed into an integer or is out of range";
+  }
+  return {};
+}
+
+std::string refusal_of_setting(base::ByteView name, std::string_view why) {
+  return fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, why);
+}
+
+}  // namespace
+
+void answer_config_get(LocalContext& context, Arguments words, RespWriter& reply) {
+  struct Found {
+    std::string_view name;  // without a pattern: as it was asked for
+    const Setting* setting;
+  };
+  std::vector<Found> found;
+  for (const Setting& setting : kSettings) {
+    for (const base::ByteView asked : words.subspan(2)) {
+      if (base::glob_matches(asked, setting.name, base::LetterCase::ignored)) {
+        const bool is_pattern = asked.find_first_of("*?[") != base::ByteView::npos;
+        found.push_back({.name = is_pattern ? setting.name : asked, .setting = &setting});
+        break;
+      }
+    }
+  }
+  reply.map(found.size());
+  for (const Found& each : found) {
+    reply.bulk(each.name);
+    reply.bulk(each.setting->read(context.server));
+  }
+}
+
+void answer_config_set(LocalContext& context, Arguments words, RespWriter& reply) {
+  if (words.size() % 2 != 0) {
+    reply.error(text::kSyntax);
+    return;
+  }
+  for (std::size_t i = 2; i < words.size(); i += 2) {
+    if (find_setting(words[i]) == nullptr) {
+      reply.error(
+          fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'", words[i]));
+      return;
+    }
+    for (std::size_t earlier = 2; earlier < i; earlier += 2) {
+      if (equals_ignoring_case(words[earlier], words[i])) {
+        reply.error(refusal_of_setting(words[i], "duplicate parameter"));
+        return;
+      }
+    }
+  }
+  // All or nothing.
+  const Options before = context.server.options;
+  for (std::size_t i = 2; i < words.size(); i += 2) {
+    const std::string error = apply_setting(context.server, *find_setting(words[i]), words[i + 1]);
+    if (!error.empty()) {
+      context.server.options = before;
+      reply.error(refusal_of_setting(words[i], error));
+      return;
+    }
+  }
+  for (std::size_t i = 2; i < words.size(); i += 2) {
+    const Setting& setting = *find_setting(words[i]);
+    if (setting.give != nullptr && setting.read(context.server) != words[i + 1]) {
+      setting.give(context.server, words[i + 1]);
+    }
+  }
+  context.server.has_new_settings = true;
+  reply.simple("OK");
+}
+
+void answer_config_resetstat(LocalContext& context, Arguments /*words*/, RespWriter& reply) {
+  context.server.statistics.reset();
+  reply.simple("OK");
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,13 @@
+// The MONITOR command.
+#include "gateway/resp/command/local.h"
+
+namespace ostraka::gateway::resp {
+
+void answer_monitor(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
+  if (!context.client.is_monitor) {  // the second one has no answer, as with Redis
+    context.server.monitors.add(context.client);
+    reply.simple("OK");
+  }
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,58 @@
+#include "gateway/resp/server/redacted_arguments.h"
+
+#include <algorithm>
+#include <array>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+constexpr base::ByteView kHidden = "(redacted)";
+
+// A setting that Redis has, and that somebody may try here.
+bool names_secret(base::ByteView setting) {
+  constexpr std::array<base::ByteView, 2> kParts = {"pass", "auth"};
+  return std::ranges::any_of(kParts, [setting](base::ByteView part) {
+    for (std::size_t i = 0; i + part.size() <= setting.size(); ++i) {
+      if (equals_ignoring_case(setting.substr(i, part.size()), part)) {
+        return true;
+      }
+    }
+    return false;
+  });
+}
+
+}  // namespace
+
+std::vector<base::ByteView> without_passwords(Arguments words) {
+  std::vector<base::ByteView> shown(words.begin(), words.end());
+  const auto hide = [&shown](std::size_t from, std::size_t count) {
+    for (std::size_t i = from; i < std::min(from + count, shown.size()); ++i) {
+      shown[i] = kHidden;
+    }
+  };
+  const CommandSpec* const spec = words.empty() ? nullptr : find_called(words);
+  if (spec == nullptr) {
+    return shown;
+  }
+  if (spec->id == CommandId::auth) {
+    hide(1, words.size());
+  } else if (spec->id == CommandId::acl_setuser) {
+    hide(2, words.size());  // refused, but people try it with passwords
+  } else if (spec->id == CommandId::hello) {
+    // A name may be "auth", too: rather too much than too little.
+    for (std::size_t i = 1; i < words.size(); ++i) {
+      if (equals_ignoring_case(words[i], "auth")) {
+        hide(i + 1, 2);
+      }
+    }
+  } else if (spec->id == CommandId::config_set) {
+    for (std::size_t i = 2; i + 1 < words.size(); i += 2) {
+      if (names_secret(words[i])) {
+        hide(i + 1, 1);
+      }
+    }
+  }
+  return shown;
+}
+
+}  // namespace ostraka::gateway::resp

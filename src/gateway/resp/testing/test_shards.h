@@ -1,0 +1,107 @@
+// Keyspaces that are cut into shards, as a router of many shards shows them to a gateway: walks end
+// where a shard ends, and a write that would reach two shards aborts the test. Where shards end is
+// only pretended, so that a test can move it: each keyspace has one state machine.
+#pragma once
+
+#include "base/result.h"
+#include "codec/log/entry.h"
+#include "codec/command/operation.h"
+#include "gateway/resp/cluster/cluster_view.h"
+#include "kv/state_machine.h"
+#include "model/shard.h"
+#include "port/engine.h"
+#include "router/router.h"
+#include "router/blocking/waiting_room.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::gateway::resp::testing {
+
+// A state machine and its log: every write is applied at once.
+class ShardState final : private kv::ApplyListener {
+ public:
+  ShardState(model::ShardId shard, port::Engine& engine, kv::StateMachineOptions options = {});
+
+  void advance_time(std::int64_t now_ms) { append(codec::EntryType::advance_time, {}, now_ms); }
+  void define(const model::ShardBounds& bounds);
+  base::Result<std::string> write(base::ByteView command, std::int64_t now_ms);
+  base::Status read(base::ByteView command, std::string& results) {
+    return machine_.read(command, results);
+  }
+
+  base::Status write_out() { return machine_.write_out(); }
+
+  // Who waits for its keys.
+  router::WaitingRoom& room() { return room_; }
+
+ private:
+  void on_awaited(const std::vector<std::uint64_t>& keys) override { room_.on_written(keys); }
+  void on_result(model::SessionId session, model::Serial serial,
+                 const base::Result<base::ByteView>& results) override;
+  void on_state_hash(model::LogIndex /*index*/, std::uint64_t /*hash*/) override {}
+  void append(codec::EntryType type, base::ByteView command, std::int64_t now_ms);
+
+  kv::StateMachine machine_;
+  router::WaitingRoom room_{[this] { return &machine_; }};
+  model::LogIndex last_;
+  base::Result<std::string> result_;
+};
+
+// Databases of a fresh ShardedKeyspaces.
+inline constexpr std::uint32_t kRangeDatabase = 17;
+inline constexpr std::uint32_t kSlotsDatabase = 18;
+
+class ShardedKeyspaces {
+ public:
+  // `home` has what is not cut. Both outlive it.
+  ShardedKeyspaces(port::Engine& engine, ShardState& home);
+
+  // Where each shard but the last one ends: positions in order.
+  std::vector<std::string>& ends(std::uint32_t database) { return cut_.at(database).ends; }
+  void drop(std::uint32_t database) { cut_.erase(database); }
+  // A new keyspace, in one shard.
+  void create(std::uint32_t database, model::Partition partition);
+
+  [[nodiscard]] std::optional<router::Database> database(std::uint32_t number) const;
+  // Whether the command has to do with them.
+  [[nodiscard]] static bool concerns(base::ByteView command);
+  base::Result<std::string> read(base::ByteView command);
+  base::Result<std::string> write(base::ByteView command, std::int64_t now_ms);
+  void advance_time(std::int64_t now_ms);
+  // Null: not of them.
+  ShardState* state_of(model::KeyspaceId keyspace);
+
+ private:
+  struct Cut {
+    router::Database database;
+    std::vector<std::string> ends;
+    std::unique_ptr<ShardState> state;
+  };
+  Cut* find(model::KeyspaceId keyspace);
+  static base::Status walk(const Cut& cut, codec::Operation operation, std::string& results);
+
+  port::Engine& engine_;
+  ShardState& home_;
+  std::map<std::uint32_t, Cut> cut_;
+  std::uint32_t next_keyspace_ = model::kPartitionedFirst.value();
+};
+
+// What one of three nodes, "aaa…" to "ccc…", knows of the others. The first two lead.
+class ScriptedView final : public ClusterView {
+ public:
+  ScriptedView(const router::Router& router, std::size_t self);
+  std::optional<model::KeyspaceId> keyspace() const override;
+  const SlotMap& slots() const override { return map; }
+
+  SlotMap map;
+
+ private:
+  const router::Router& router_;
+};
+
+}  // namespace ostraka::gateway::resp::testing

@@ -1,0 +1,166 @@
+#include "gateway/resp/tracking/tracking.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// Memory of an entry besides its key and its readers.
+constexpr std::size_t kEntryBytes = 160;
+
+}  // namespace
+
+void Tracking::add(std::uint64_t number, CopyHolder& holder, bool spares_own) {
+  holders_.insert_or_assign(number, Holder{.holder = &holder, .spares_own = spares_own});
+}
+
+// What the table has of it is dropped with the next write of each key.
+void Tracking::remove(std::uint64_t number) {
+  holders_.erase(number);
+  if (holders_.empty()) {
+    wants_of_shards_ = false;
+    keeps_of_shards_ = false;
+    table_.clear();
+    entries_.clear();
+    items_ = 0;
+    bytes_ = 0;
+  }
+}
+
+void Tracking::remember(std::uint64_t number, base::ByteView key, std::size_t keys_max) {
+  auto found = table_.find(key);
+  if (found == table_.end()) {
+    const auto entry = entries_.insert(entries_.end(), {.key = std::string(key), .readers = {}});
+    found = table_.emplace(entry->key, entry).first;
+    bytes_ += kEntryBytes + key.size();
+  }
+  std::vector<std::uint64_t>& readers = found->second->readers;
+  if (std::ranges::find(readers, number) == readers.end()) {
+    readers.push_back(number);
+    ++items_;
+    bytes_ += sizeof(number);
+  }
+  shrink_to(keys_max);
+}
+
+void Tracking::shrink_to(std::size_t keys_max) {
+  while ((keys_max != 0 && table_.size() > keys_max) || bytes_ > kBytesMax) {
+    drop(entries_.begin(), 0);
+  }
+}
+
+bool Tracking::forget(std::uint64_t number, base::ByteView key) {
+  const auto found = table_.find(key);
+  if (found == table_.end() || std::erase(found->second->readers, number) == 0) {
+    return false;
+  }
+  --items_;
+  bytes_ -= sizeof(number);
+  if (found->second->readers.empty()) {
+    drop(found->second, 0);
+  }
+  return true;
+}
+
+void Tracking::add_prefix(std::uint64_t number, base::ByteView prefix) {
+  std::set<std::uint64_t>& readers = prefixes_[std::string(prefix)];
+  if (readers.empty()) {
+    ++lengths_[prefix.size()];
+  }
+  readers.insert(number);
+}
+
+void Tracking::remove_prefix(std::uint64_t number, base::ByteView prefix) {
+  const auto found = prefixes_.find(prefix);
+  if (found == prefixes_.end()) {
+    return;
+  }
+  found->second.erase(number);
+  if (found->second.empty()) {
+    const auto length = lengths_.find(prefix.size());
+    if (--length->second == 0) {
+      lengths_.erase(length);
+    }
+    prefixes_.erase(found);
+  }
+}
+
+void Tracking::tell(std::uint64_t number, base::ByteView key, std::uint64_t writer) const {
+  const auto found = holders_.find(number);
+  if (found != holders_.end() && !(found->second.spares_own && writer == number)) {
+    found->second.holder->on_stale(key);
+  }
+}
+
+void Tracking::drop(Entries::iterator entry, std::uint64_t writer) {
+  table_.erase(entry->key);
+  items_ -= entry->readers.size();
+  bytes_ -= kEntryBytes + entry->key.size() + entry->readers.size() * sizeof(std::uint64_t);
+  const Entry dropped = std::move(*entry);
+  entries_.erase(entry);
+  for (const std::uint64_t number : dropped.readers) {
+    tell(number, dropped.key, writer);
+  }
+}
+
+// Who is spared its own write is still a reader: it may have read the key again before this node
+// has applied that write, or in the script that made it.
+void Tracking::on_written(base::ByteView key, std::uint64_t writer) {
+  if (const auto found = table_.find(key); found != table_.end()) {
+    const bool stays =
+        writer != 0 && holders_.contains(writer) &&
+        std::ranges::find(found->second->readers, writer) != found->second->readers.end();
+    drop(found->second, writer);
+    if (stays) {
+      remember(writer, key, 0);
+    }
+  }
+  for (const auto& [length, count] : lengths_) {
+    if (length > key.size()) {
+      break;
+    }
+    if (const auto found = prefixes_.find(key.substr(0, length)); found != prefixes_.end()) {
+      for (const std::uint64_t number : found->second) {
+        tell(number, key, writer);
+      }
+    }
+  }
+}
+
+bool Tracking::may_keep_of_shards() {
+  wants_of_shards_ = true;
+  const bool may = peers_ != nullptr && peers_->are_telling();
+  keeps_of_shards_ = keeps_of_shards_ || may;
+  return may;
+}
+
+void Tracking::on_written_in_shard(std::optional<base::ByteView> key, std::uint64_t writer) {
+  if (key) {
+    on_written(*key, writer);
+  } else {
+    on_shards_unsure();
+  }
+  if (peers_ != nullptr) {
+    peers_->tell(key, writer);
+  }
+}
+
+void Tracking::on_shards_unsure() {
+  if (keeps_of_shards_) {
+    on_all_written();
+  }
+}
+
+void Tracking::on_all_written() {
+  keeps_of_shards_ = false;
+  table_.clear();
+  entries_.clear();
+  items_ = 0;
+  bytes_ = 0;
+  for (const auto& [number, holder] : holders_) {
+    holder.holder->on_stale(std::nullopt);
+  }
+}
+
+}  // namespace ostraka::gateway::resp

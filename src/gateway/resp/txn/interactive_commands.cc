@@ -1,0 +1,211 @@
+#include "gateway/resp/txn/interactive_commands.h"
+
+#include "codec/time_text.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/handlers.h"
+#include "gateway/resp/pubsub/publishing.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+constexpr std::string_view kNotAtClusterAddress =
+    "ERR OSTRAKA.BEGIN does not work on an address for clients of Redis Cluster: use an ordinary "
+    "one, and SELECT";
+constexpr std::string_view kNoOpenTransactions =
+    "ERR no OSTRAKA.BEGIN until every node runs this release and the cluster version is 3";
+
+// Empty when it is fine, else the error.
+std::string read_at(base::ByteView word, base::WallTime now, OpenTransaction::Terms& terms) {
+  terms.at = codec::parse_time(word, now);
+  terms.is_snapshot = true;
+  terms.is_read_only = true;
+  if (!terms.at.has_value()) {
+    return "ERR AT takes " + std::string(codec::kTimeForms);
+  }
+  if (*terms.at > now) {
+    return "ERR the time " + codec::time_text(*terms.at) + " has not come yet: here it is " +
+           codec::time_text(now);
+  }
+  return {};
+}
+
+// The same.
+std::string read_begin(Arguments words, base::WallTime now, OpenTransaction::Terms& terms) {
+  bool is_serializable = false;
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    if (equals_ignoring_case(words[i], "readonly")) {
+      terms.is_read_only = true;
+    } else if (equals_ignoring_case(words[i], "snapshot")) {
+      terms.is_snapshot = true;
+    } else if (equals_ignoring_case(words[i], "serializable")) {
+      is_serializable = true;
+    } else if (equals_ignoring_case(words[i], "locking")) {
+      terms.is_locking = true;
+    } else if (!equals_ignoring_case(words[i], "at") || terms.at.has_value() ||
+               i + 1 == words.size()) {
+      return std::string(text::kSyntax);
+    } else if (std::string refusal = read_at(words[++i], now, terms); !refusal.empty()) {
+      return refusal;
+    }
+  }
+  if (terms.is_locking && terms.is_snapshot) {
+    return "ERR LOCKING goes with neither SNAPSHOT nor AT";
+  }
+  return is_serializable && terms.is_snapshot ? "ERR SERIALIZABLE goes with neither SNAPSHOT nor AT"
+                                              : "";
+}
+
+std::unique_ptr<router::Transaction> begin_at(router::Router& router, ClientState& client,
+                                              const OpenTransaction::Terms& terms) {
+  if (terms.is_snapshot) {
+    return router.begin_snapshot(terms.at, terms.time_max);
+  }
+  if (!terms.is_locking) {
+    return router.begin_transaction();
+  }
+  if (client.seniority == nullptr) {
+    client.seniority = std::make_shared<router::Seniority>();
+  }
+  return router.begin_locking(client.seniority);
+}
+
+// As after a MULTI that did not run: who tries again begins where the first try began.
+void end_uncommitted(ClientState& client) {
+  client.database = client.database_at_begin;
+  client.open.reset();
+}
+
+// No call has told OSTRAKA.LAST of this end, and the commands before it promise nothing any more.
+void drop_open(ClientState& client, CommandId by) {
+  end_uncommitted(client);
+  client.last = {.id = by, .failure = base::Certainty::definite};
+}
+
+bool ends_open(CommandId id) {
+  return id == CommandId::ostraka_commit || id == CommandId::ostraka_rollback ||
+         id == CommandId::reset || id == CommandId::quit;
+}
+
+bool fits_open(const CommandSpec& spec) {
+  const CommandId id = spec.id;
+  const Handler& handler = handler_of(id);
+  if (id == CommandId::ostraka_begin || id == CommandId::watch ||
+      id == CommandId::client_tracking || id == CommandId::client_reply ||
+      (handler.in_turn && !publishes(id))) {
+    return false;
+  }
+  // What goes over keys that it does not name could not be checked at the commit.
+  return handler.local != nullptr || has_keys(spec) || runs_script(id) || is_beside_open(id);
+}
+
+bool walks_keys(CommandId id) {
+  return id == CommandId::keys || id == CommandId::scan || id == CommandId::dbsize ||
+         id == CommandId::randomkey;
+}
+
+class CommitJob final : public Job {
+ public:
+  JobNext start(JobContext& context, Arguments /*words*/) override {
+    OpenTransaction* const open = context.client.open.get();
+    if (open == nullptr) {
+      context.reply.error("ERR OSTRAKA.COMMIT without OSTRAKA.BEGIN");
+      return JobNext::done;
+    }
+    if (open->has_failed()) {
+      context.reply.error(open->refusal());
+      drop_open(context.client, CommandId::ostraka_commit);
+      return JobNext::done;
+    }
+    open->commit_next();
+    // A write: without an answer its outcome is unknown.
+    context.call.add({.code = codec::OpCode::touch, .keyspace = context.client.database.keyspace});
+    return JobNext::call;
+  }
+
+  JobNext resume(JobContext& context, base::ByteView /*results*/) override {
+    // Before the reply begins: its client may listen itself.
+    std::exchange(context.client.open, nullptr)->publish(context.server.channels);
+    context.reply.simple("OK");
+    return JobNext::done;
+  }
+
+  void abandoned(JobContext& context) override { end_uncommitted(context.client); }
+  bool needs_latest() const override { return true; }  // READONLY has no say in a transaction
+};
+
+}  // namespace
+
+void answer_begin(LocalContext& context, Arguments words, codec::RespWriter& reply) {
+  ServerContext& server = context.server;
+  OpenTransaction::Terms terms{
+      .began = server.executor.now(),
+      .time_max = server.options.connection.open_transaction_max,
+      .message_bytes_max = server.options.connection.transaction_bytes_max};
+  std::string refusal = read_begin(words, server.router.log_time_now(), terms);
+  if (refusal.empty() && server.options.cluster != nullptr) {
+    refusal = kNotAtClusterAddress;
+  } else if (refusal.empty() && !server.router.has_transactions()) {
+    refusal = refusal_of_version(server, kNoOpenTransactions);
+  }
+  if (!refusal.empty()) {
+    note_refused(context.client, &spec_of(CommandId::ostraka_begin), refusal);
+    reply.error(refusal);
+    return;
+  }
+  context.client.database_at_begin = context.client.database;
+  context.client.open =
+      std::make_unique<OpenTransaction>(begin_at(server.router, context.client, terms), terms);
+  reply.simple("OK");
+}
+
+void answer_rollback(LocalContext& context, Arguments /*words*/, codec::RespWriter& reply) {
+  if (context.client.open == nullptr) {
+    reply.error("ERR OSTRAKA.ROLLBACK without OSTRAKA.BEGIN");
+    return;
+  }
+  drop_open(context.client, CommandId::ostraka_rollback);
+  reply.simple("OK");
+}
+
+std::unique_ptr<Job> make_commit_job() { return std::make_unique<CommitJob>(); }
+
+std::string refusal_in_open(const ClientState& client, const CommandSpec& spec) {
+  if (ends_open(spec.id)) {
+    return {};
+  }
+  if (client.open->has_failed()) {
+    return client.open->refusal() + "; OSTRAKA.ROLLBACK ends it";
+  }
+  if (walks_keys(spec.id)) {
+    return client.open->is_snapshot() && client.open->is_read_only()
+               ? std::string()
+               : "ERR '" + std::string(spec.name) +
+                     "' is not allowed after OSTRAKA.BEGIN, unless that is SNAPSHOT READONLY";
+  }
+  if (!fits_open(spec)) {
+    return "ERR '" + std::string(spec.name) + "' is not allowed after OSTRAKA.BEGIN";
+  }
+  if (client.open->is_read_only() && has_effects(spec.id)) {
+    return "ERR '" + std::string(spec.name) + "' may write, and the transaction is READONLY";
+  }
+  return {};
+}
+
+void note_refused(ClientState& client, const CommandSpec* spec, std::string_view error) {
+  if (client.open != nullptr) {
+    client.open->fail(error);
+    return;
+  }
+  // In these states the commands behind it are not carried out anyway.
+  const bool is_harmless =
+      !client.authenticated || client.transaction.active ||
+      (client.subscriptions.any() && client.protocol == codec::RespProtocol::resp2);
+  if (spec != nullptr && spec->id == CommandId::ostraka_begin && !is_harmless) {
+    client.database_at_begin = client.database;
+    client.open = std::make_unique<OpenTransaction>(error);
+  }
+}
+
+}  // namespace ostraka::gateway::resp

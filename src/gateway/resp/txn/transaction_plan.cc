@@ -1,0 +1,127 @@
+#include "gateway/resp/txn/transaction_plan.h"
+
+#include "gateway/resp/command/handlers.h"
+#include "gateway/resp/pubsub/publishing.h"
+
+#include <utility>
+
+namespace ostraka::gateway::resp {
+
+namespace {
+
+bool is_drawing(CommandId id) {
+  return id == CommandId::randomkey || id == CommandId::spop || id == CommandId::srandmember ||
+         id == CommandId::hrandfield || id == CommandId::zrandmember;
+}
+
+void publish_all(TransactionParts& transaction, ServerContext& server) {
+  for (TransactionPart& part : transaction.parts) {
+    if (!part.published.empty()) {
+      const std::vector<base::ByteView> words(part.published.begin(), part.published.end());
+      codec::RespWriter(part.reply, part.protocol)
+          .integer(static_cast<std::int64_t>(server.channels.publish(message_of(words))));
+    }
+  }
+}
+
+}  // namespace
+
+EncodeContext make_encode_context(ServerContext& server, const ClientState& client, CommandId id) {
+  return {.server = server,
+          .command = id,
+          .keyspace = client.database.keyspace,
+          .partition = client.database.partition,
+          .database_number = client.database.number,
+          .protocol = client.protocol,
+          .user = client.user.get(),
+          .scripts = server.scripts,
+          .now_ms = server.router.log_time_now().as_milliseconds(),
+          .random = is_drawing(id) ? server.prng.next() : 0,
+          .value_bytes_max = server.options.connection.requests.bulk_bytes_max,
+          .writer = writer_of(client)};
+}
+
+std::int64_t writer_of(const ClientState& client) {
+  const bool is_spared = client.tracking != nullptr && client.tracking->spares_own;
+  return is_spared ? static_cast<std::int64_t>(client.tracking->number) : 0;
+}
+
+void sign_write(const ClientState& client, codec::CommandBuilder& command) {
+  if (const std::int64_t writer = writer_of(client); writer != 0 && !command.is_read_only()) {
+    command.add(
+        {.code = codec::OpCode::touch, .keyspace = client.database.keyspace, .number = writer});
+  }
+}
+
+std::vector<base::ByteView> views_of(const QueuedCommand& queued) {
+  return {queued.words.begin(), queued.words.end()};
+}
+
+std::uint32_t add_watch_guards(const std::vector<WatchedKey>& watched,
+                               codec::CommandBuilder& builder) {
+  for (const WatchedKey& key : watched) {
+    builder.add({.code = codec::OpCode::check_version,
+                 .keyspace = key.keyspace,
+                 .number = key.version,
+                 .key = key.key});
+  }
+  return static_cast<std::uint32_t>(watched.size());
+}
+
+TransactionPart plan_part(ServerContext& server, ClientState& client, const QueuedCommand& queued,
+                          codec::CommandBuilder& builder) {
+  const std::vector<base::ByteView> words = views_of(queued);
+  const Handler& handler = handler_of(queued.id);
+  TransactionPart part{.id = queued.id, .protocol = client.protocol};
+  codec::RespWriter reply(part.reply, part.protocol);
+  if (publishes(queued.id)) {
+    part.published = queued.words;
+    return part;
+  }
+  if (handler.local != nullptr) {
+    LocalContext context{.server = server, .client = client};
+    handler.local(context, words, reply);
+    return part;
+  }
+  Plan plan(builder);
+  if (!handler.encode(make_encode_context(server, client, queued.id), words, plan)) {
+    reply.error(plan.error());
+    return part;
+  }
+  part.render = plan.render();
+  part.operations = plan.operations();
+  return part;
+}
+
+ExecOutcome render_transaction(TransactionParts& transaction, base::ByteView results,
+                               codec::RespWriter& reply, ServerContext& server) {
+  codec::ResultReader reader(results);
+  codec::ResultValue guard;
+  for (std::uint32_t i = 0; i < transaction.guards; ++i) {
+    const auto more = reader.next(guard);
+    if (!more.has_value() || !*more) {
+      return ExecOutcome::malformed;
+    }
+    if (guard.kind == codec::ValueKind::aborted) {
+      reply.null_array();
+      return ExecOutcome::aborted;
+    }
+  }
+  publish_all(transaction, server);  // before the reply begins: its client may listen itself
+  reply.array(transaction.parts.size());
+  for (const TransactionPart& part : transaction.parts) {
+    // What is known already: answered locally, refused, or computed before.
+    const std::size_t start = reply.out().size();
+    reply.out().append(part.reply);
+    if (part.operations > 0) {
+      codec::RespWriter writer(reply.out(), part.protocol);
+      if (!render_reply(part.render, part.operations, reader, writer)) {
+        return ExecOutcome::malformed;
+      }
+    }
+    server.statistics.count_error(std::string_view(reply.out()).substr(start));
+  }
+  return ExecOutcome::done;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,293 @@
+// Commands on the bits of strings.
+#include "codec/types/bitmap.h"
+#include "codec/types/collection.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::BitField;
+using codec::OpCode;
+using codec::Operation;
+
+constexpr std::string_view kOffset = "ERR bit offset is not an integer or out of range";
+constexpr std::string_view kFieldType =
+    "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 "
+    "is.";
+constexpr std::uint64_t kByteBits = 8;
+
+std::uint64_t bits_of(const EncodeContext& context) {
+  return std::min<std::uint64_t>(context.value_bytes_max * kByteBits, codec::kBitsMax);
+}
+
+// Behind a `#` it counts fields of this width, where there is one.
+std::optional<std::uint64_t> parse_offset(base::ByteView word, std::uint64_t end,
+                                          std::int64_t width = 0) {
+  const bool counts_fields = width > 0 && word.starts_with('#');
+  word.remove_prefix(counts_fields ? 1 : 0);
+  const auto number = codec::parse_resp_integer(word);
+  std::int64_t offset = 0;
+  if (!number || __builtin_mul_overflow(*number, counts_fields ? width : 1, &offset) ||
+      offset < 0 || static_cast<std::uint64_t>(offset) >= end) {
+    return std::nullopt;
+  }
+  return static_cast<std::uint64_t>(offset);
+}
+
+// What Redis says of the words of a command only when there is such a string.
+bool refuse_if_present(const EncodeContext& context, base::ByteView key, std::string_view error,
+                       std::int64_t answer_if_absent, Plan& plan) {
+  plan.add({.code = OpCode::refuse,
+            .keyspace = context.keyspace,
+            .number = answer_if_absent,
+            .key = key,
+            .value = error});
+  return true;
+}
+
+// "bit" or "byte".
+bool read_unit(base::ByteView word, std::uint32_t& flags) {
+  const bool by_bit = equals_ignoring_case(word, "bit");
+  flags |= by_bit ? codec::kBitsByBit : 0;
+  return by_bit || equals_ignoring_case(word, "byte");
+}
+
+// i8, u63
+bool read_type(base::ByteView word, BitField& field) {
+  word = word.substr(0, word.find('\0'));
+  field.is_signed = word.starts_with('i');
+  if (!field.is_signed && !word.starts_with('u')) {
+    return false;
+  }
+  const auto width = codec::parse_resp_integer(word.substr(1));
+  if (!width || *width < 1 || *width > (field.is_signed ? 64 : 63)) {
+    return false;
+  }
+  field.width = static_cast<std::uint8_t>(*width);
+  return true;
+}
+
+bool read_overflow(base::ByteView word, BitField::Overflow& overflow) {
+  if (equals_ignoring_case(word, "wrap")) {
+    overflow = BitField::Overflow::wrap;
+  } else if (equals_ignoring_case(word, "sat")) {
+    overflow = BitField::Overflow::saturate;
+  } else if (equals_ignoring_case(word, "fail")) {
+    overflow = BitField::Overflow::fail;
+  } else {
+    return false;
+  }
+  return true;
+}
+
+// How many words a subcommand of BITFIELD takes; 0: there is none, or they are not all there.
+std::size_t read_change(Arguments words, BitField& field) {
+  struct Row {
+    std::string_view name;
+    BitField::Change change;
+    std::size_t words;
+  };
+  constexpr Row kRows[] = {{"get", BitField::Change::none, 3},
+                           {"set", BitField::Change::set, 4},
+                           {"incrby", BitField::Change::increment, 4}};
+  for (const Row& row : kRows) {
+    if (equals_ignoring_case(words[0], row.name) && words.size() >= row.words) {
+      field.change = row.change;
+      return row.words;
+    }
+  }
+  return 0;
+}
+
+struct Fields {
+  std::string list = {};
+  bool writes = false;
+};
+
+bool read_fields(const EncodeContext& context, Arguments words, Fields& fields, Plan& plan) {
+  BitField::Overflow overflow = BitField::Overflow::wrap;
+  while (!words.empty()) {
+    if (words.size() > 1 && equals_ignoring_case(words[0], "overflow")) {
+      if (!read_overflow(words[1], overflow)) {
+        return plan.fail("ERR Invalid OVERFLOW type specified");
+      }
+      words = words.subspan(2);
+      continue;
+    }
+    BitField field{.overflow = overflow};
+    const std::size_t taken = read_change(words, field);
+    if (taken == 0) {
+      return plan.fail(text::kSyntax);
+    }
+    if (!read_type(words[1], field)) {
+      return plan.fail(kFieldType);
+    }
+    const bool writes = field.change != BitField::Change::none;
+    const auto offset =
+        parse_offset(words[2], writes ? bits_of(context) : codec::kBitsMax, field.width);
+    if (!offset) {
+      return plan.fail(kOffset);
+    }
+    field.offset = *offset;
+    if (writes) {
+      const auto value = codec::parse_resp_integer(words[3]);
+      if (!value) {
+        return plan.fail(text::kNotInteger);
+      }
+      field.value = *value;
+    }
+    codec::append_field(fields.list, field);
+    fields.writes = fields.writes || writes;
+    words = words.subspan(taken);
+  }
+  return true;
+}
+
+}  // namespace
+
+bool encode_setbit(const EncodeContext& context, Arguments words, Plan& plan) {
+  const auto offset = parse_offset(words[2], bits_of(context));
+  if (!offset) {
+    return plan.fail(kOffset);
+  }
+  if (words[3] != "0" && words[3] != "1") {
+    return plan.fail("ERR bit is not an integer or out of range");
+  }
+  plan.add({.code = OpCode::set_bit,
+            .keyspace = context.keyspace,
+            .flags = words[3] == "1" ? codec::kBitOne : 0,
+            .number = static_cast<std::int64_t>(*offset),
+            .key = words[1]});
+  return true;
+}
+
+bool encode_getbit(const EncodeContext& context, Arguments words, Plan& plan) {
+  const auto offset = parse_offset(words[2], codec::kBitsMax);
+  if (!offset) {
+    return plan.fail(kOffset);
+  }
+  plan.add({.code = OpCode::get_bit,
+            .keyspace = context.keyspace,
+            .number = static_cast<std::int64_t>(*offset),
+            .key = words[1]});
+  return true;
+}
+
+bool encode_bitcount(const EncodeContext& context, Arguments words, Plan& plan) {
+  Operation count{
+      .code = OpCode::count_bits, .keyspace = context.keyspace, .number2 = -1, .key = words[1]};
+  if (words.size() > 2) {
+    if (words.size() == 3 || words.size() > 5) {
+      return refuse_if_present(context, words[1], text::kSyntax, 0, plan);
+    }
+    const auto start = codec::parse_resp_integer(words[2]);
+    const auto end = codec::parse_resp_integer(words[3]);
+    if (!start || !end) {
+      return refuse_if_present(context, words[1], text::kNotInteger, 0, plan);
+    }
+    count.number = *start;
+    count.number2 = *end;
+    const bool is_inverted = *start < 0 && *end < 0 && *start > *end;  // the unit is not looked at
+    if (words.size() == 5 && !read_unit(words[4], count.flags) && !is_inverted) {
+      return refuse_if_present(context, words[1], text::kSyntax, 0, plan);
+    }
+  }
+  plan.add(count);
+  return true;
+}
+
+bool encode_bitpos(const EncodeContext& context, Arguments words, Plan& plan) {
+  const auto bit = codec::parse_resp_integer(words[2]);
+  if (!bit) {
+    return plan.fail(text::kNotInteger);
+  }
+  if (*bit != 0 && *bit != 1) {
+    return plan.fail("ERR The bit argument must be 1 or 0.");
+  }
+  const std::int64_t if_absent = *bit == 1 ? -1 : 0;
+  const auto refuse = [&](std::string_view error) {
+    return refuse_if_present(context, words[1], error, if_absent, plan);
+  };
+  Operation find{.code = OpCode::find_bit,
+                 .keyspace = context.keyspace,
+                 .flags = *bit == 1 ? codec::kBitOne : 0,
+                 .number2 = -1,
+                 .key = words[1]};
+  if (words.size() > 6) {
+    return refuse(text::kSyntax);
+  }
+  if (words.size() > 3) {
+    const auto start = codec::parse_resp_integer(words[3]);
+    if (!start) {
+      return refuse(text::kNotInteger);
+    }
+    find.number = *start;
+  }
+  if (words.size() == 6 && !read_unit(words[5], find.flags)) {
+    return refuse(text::kSyntax);
+  }
+  if (words.size() > 4) {
+    const auto end = codec::parse_resp_integer(words[4]);
+    if (!end) {
+      return refuse(text::kNotInteger);
+    }
+    find.number2 = *end;
+  } else {
+    find.flags |= codec::kBitsOpenEnd;
+  }
+  plan.add(find);
+  return true;
+}
+
+bool encode_bitop(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::uint32_t flags = 0;
+  if (equals_ignoring_case(words[1], "or")) {
+    flags = codec::kBitsOr;
+  } else if (equals_ignoring_case(words[1], "xor")) {
+    flags = codec::kBitsXor;
+  } else if (equals_ignoring_case(words[1], "not")) {
+    flags = codec::kBitsNot;
+  } else if (!equals_ignoring_case(words[1], "and")) {
+    return plan.fail(text::kSyntax);
+  }
+  if (flags == codec::kBitsNot && words.size() != 4) {
+    return plan.fail("ERR BITOP NOT must be called with a single source key.");
+  }
+  std::string sources;
+  for (const base::ByteView key : words.subspan(3)) {
+    codec::append_item(sources, key);
+  }
+  plan.add({.code = OpCode::combine_bits,
+            .keyspace = context.keyspace,
+            .flags = flags,
+            .key = words[2],
+            .value = sources});
+  return true;
+}
+
+// BITFIELD, BITFIELD_RO
+bool encode_bitfield(const EncodeContext& context, Arguments words, Plan& plan) {
+  Fields fields;
+  if (!read_fields(context, words.subspan(2), fields, plan)) {
+    return false;
+  }
+  if (fields.writes && context.command == CommandId::bitfield_ro) {
+    return plan.fail("ERR BITFIELD_RO only supports the GET subcommand");
+  }
+  plan.add({.code = fields.writes ? OpCode::write_fields : OpCode::read_fields,
+            .keyspace = context.keyspace,
+            .key = words[1],
+            .value = fields.list});
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

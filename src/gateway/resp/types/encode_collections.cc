@@ -1,0 +1,196 @@
+// Commands that hashes, sets and sorted sets share: get, remove, count, list, sample and scan.
+#include "codec/types/collection.h"
+#include "codec/types/element_cursor.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/command/version_gates.h"
+
+#include <limits>
+#include <string>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::DataType;
+using codec::flags_for;
+using codec::OpCode;
+using codec::Operation;
+
+DataType type_of(CommandId command) {
+  const std::string_view group = spec_of(command).group;
+  if (group == "sorted-set") {
+    return DataType::sorted_set;
+  }
+  return group == "hash" ? DataType::hash : DataType::set;
+}
+
+// A number as Redis reads a C long that may not be the smallest one.
+bool read_count(base::ByteView word, std::int64_t& count, Plan& plan) {
+  const auto number = codec::parse_resp_integer(word);
+  if (!number) {
+    return plan.fail(text::kNotInteger);
+  }
+  constexpr std::int64_t kMax = std::numeric_limits<std::int64_t>::max();
+  if (*number < -kMax) {
+    return plan.fail("ERR value is out of range, value must between " + std::to_string(-kMax) +
+                     " and " + std::to_string(kMax));
+  }
+  count = *number;
+  return true;
+}
+
+}  // namespace
+
+bool add_element_operation(const EncodeContext& context, Arguments words, std::size_t step,
+                           Operation operation, Plan& plan) {
+  constexpr std::size_t kFirst = 2;
+  std::string list;
+  for (std::size_t i = kFirst; i < words.size(); ++i) {
+    if ((i - kFirst) % step == 0 && words[i].size() > kElementNameMax) {
+      return plan.fail(text::kNameTooLong);
+    }
+    codec::append_item(list, words[i]);
+  }
+  operation.keyspace = context.keyspace;
+  operation.flags |= flags_for(type_of(context.command));
+  operation.key = words[1];
+  operation.value = list;
+  plan.add(operation);
+  return true;
+}
+
+bool encode_element_remove(const EncodeContext& context, Arguments words, Plan& plan) {
+  return add_element_operation(context, words, 1, {.code = OpCode::element_remove}, plan);
+}
+
+bool encode_element_get(const EncodeContext& context, Arguments words, Plan& plan) {
+  const CommandId command = context.command;
+  const bool has_scores = type_of(command) == DataType::sorted_set;
+  const bool lists = command == CommandId::hmget || command == CommandId::smismember ||
+                     command == CommandId::zmscore;
+  std::uint32_t flags = lists ? 0 : codec::kElementAlone;
+  if (command == CommandId::hstrlen) {
+    flags |= codec::kElementLength;
+  } else if (has_scores) {
+    plan.render_as(lists ? Render::scores : Render::score);
+  } else if (command != CommandId::hget && command != CommandId::hmget) {
+    flags |= codec::kElementPresence;
+  }
+  return add_element_operation(context, words, 1, {.code = OpCode::element_get, .flags = flags},
+                               plan);
+}
+
+bool encode_element_count(const EncodeContext& context, Arguments words, Plan& plan) {
+  plan.add({.code = OpCode::element_count,
+            .keyspace = context.keyspace,
+            .flags = flags_for(type_of(context.command)),
+            .key = words[1]});
+  return true;
+}
+
+bool encode_element_all(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::uint32_t flags = codec::kElementNames;
+  if (context.command == CommandId::hgetall) {
+    flags |= codec::kElementValues;
+    plan.render_as(Render::map);
+  } else if (context.command == CommandId::hvals) {
+    flags = codec::kElementValues;
+  } else if (context.command == CommandId::smembers) {
+    plan.render_as(Render::set);
+  }
+  plan.add({.code = OpCode::element_all,
+            .keyspace = context.keyspace,
+            .flags = flags_for(type_of(context.command), flags),
+            .key = words[1]});
+  return true;
+}
+
+// HRANDFIELD, SRANDMEMBER, ZRANDMEMBER
+bool encode_element_random(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::int64_t count = 0;
+  std::uint32_t flags = codec::kElementNames;
+  if (context.command == CommandId::srandmember && words.size() > 3) {
+    return plan.fail(text::kSyntax);
+  }
+  if (words.size() == 2) {
+    flags |= codec::kElementAlone;
+  } else if (!read_count(words[2], count, plan)) {
+    return false;
+  }
+  if (words.size() > 3) {
+    const bool has_scores = context.command == CommandId::zrandmember;
+    if (words.size() > 4 ||
+        !equals_ignoring_case(words[3], has_scores ? "withscores" : "withvalues")) {
+      return plan.fail(text::kSyntax);
+    }
+    constexpr std::int64_t kHalf = std::numeric_limits<std::int64_t>::max() / 2;
+    if (count < -kHalf || count > kHalf) {
+      return plan.fail("ERR value is out of range");
+    }
+    flags |= codec::kElementValues;
+    plan.render_as(has_scores ? Render::scored : Render::pairs);
+  }
+  plan.add({.code = OpCode::element_random,
+            .keyspace = context.keyspace,
+            .flags = flags_for(type_of(context.command), flags),
+            .number = count,
+            .number2 = static_cast<std::int64_t>(context.random),
+            .key = words[1]});
+  return true;
+}
+
+// HSCAN, SSCAN, ZSCAN. Redis looks at the options only when there is such a key.
+bool encode_element_scan(const EncodeContext& context, Arguments words, Plan& plan) {
+  const auto cursor = codec::parse_resp_unsigned(words[2]);
+  if (!cursor) {
+    return plan.fail("ERR invalid cursor");
+  }
+  const DataType type = type_of(context.command);
+  Operation scan{.code = OpCode::element_scan,
+                 .keyspace = context.keyspace,
+                 .flags = flags_for(
+                     type_of(context.command),
+                     codec::kElementNames | (type != DataType::set ? codec::kElementValues : 0)),
+                 .number = static_cast<std::int64_t>(*cursor),
+                 .number2 = 10,
+                 .key = words[1]};
+  if (has_short_cursors(context.server)) {
+    scan.flags |= codec::kElementShortCursor;
+    scan.number = static_cast<std::int64_t>(codec::hash_of_cursor(*cursor));
+  }
+  const auto refuse = [&](Render render) {
+    plan.add({.code = OpCode::element_count,
+              .keyspace = context.keyspace,
+              .flags = flags_for(type_of(context.command)),
+              .key = words[1]});
+    plan.render_as(render);
+    return true;
+  };
+  for (std::size_t i = 3; i < words.size(); ++i) {
+    if (type == DataType::hash && equals_ignoring_case(words[i], "novalues")) {
+      scan.flags &= ~codec::kElementValues;
+      continue;
+    }
+    if (i + 1 == words.size()) {
+      return refuse(Render::scan_syntax_error);
+    }
+    if (equals_ignoring_case(words[i], "match")) {
+      scan.key2 = words[++i];
+      scan.flags |= codec::kElementMatching;
+    } else if (equals_ignoring_case(words[i], "count")) {
+      const auto count = codec::parse_resp_integer(words[++i]);
+      if (!count || *count < 1) {
+        return refuse(count ? Render::scan_syntax_error : Render::scan_not_integer);
+      }
+      scan.number2 = *count;
+    } else {
+      return refuse(Render::scan_syntax_error);
+    }
+  }
+  plan.add(scan);
+  plan.render_as(type == DataType::sorted_set ? Render::scored_page : Render::element_page);
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,126 @@
+// GEO commands: sorted sets whose scores are places.
+#include "codec/types/collection.h"
+#include "codec/types/score.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/types/geo/geo.h"
+#include "gateway/resp/types/geo/geo_search.h"
+#include "gateway/resp/types/geo/geo_arguments.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::OpCode;
+using codec::Operation;
+
+constexpr std::uint32_t kSortedSet = codec::flags_for(codec::DataType::sorted_set);
+
+// The scores of members.
+void add_scores_of(const EncodeContext& context, base::ByteView key, Arguments members,
+                   Plan& plan) {
+  std::string names;
+  for (const base::ByteView member : members) {
+    codec::append_item(names, member);
+  }
+  plan.add({.code = OpCode::element_get,
+            .keyspace = context.keyspace,
+            .flags = kSortedSet,
+            .key = key,
+            .value = names});
+}
+
+// NX, XX, CH; 0: none of them.
+std::uint32_t score_option(base::ByteView word) {
+  if (equals_ignoring_case(word, "nx")) {
+    return codec::kScoreIfAbsent;
+  }
+  if (equals_ignoring_case(word, "xx")) {
+    return codec::kScoreIfPresent;
+  }
+  return equals_ignoring_case(word, "ch") ? codec::kScoreChanged : 0;
+}
+
+}  // namespace
+
+bool encode_geoadd(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::uint32_t flags = 0;
+  std::size_t first = 2;
+  for (; first < words.size(); ++first) {
+    const std::uint32_t option = score_option(words[first]);
+    if (option == 0) {
+      break;
+    }
+    flags |= option;
+  }
+  constexpr std::uint32_t kBoth = codec::kScoreIfAbsent | codec::kScoreIfPresent;
+  const Arguments members = words.subspan(first);
+  if (members.empty() || members.size() % 3 != 0 || (flags & kBoth) == kBoth) {
+    return plan.fail(text::kSyntax);
+  }
+  std::string scored;
+  for (std::size_t i = 0; i < members.size(); i += 3) {
+    GeoPlace place;
+    const std::string error = read_place(members[i], members[i + 1], place);
+    if (!error.empty()) {
+      return plan.fail(error);
+    }
+    if (members[i + 2].size() > kElementNameMax) {
+      return plan.fail(text::kNameTooLong);
+    }
+    codec::append_item(scored, codec::encode_score(score_of(place)));
+    codec::append_item(scored, members[i + 2]);
+  }
+  plan.add({.code = OpCode::sorted_put,
+            .keyspace = context.keyspace,
+            .flags = flags,
+            .key = words[1],
+            .value = scored});
+  return true;
+}
+
+// GEOPOS, GEOHASH
+bool encode_geo_members(const EncodeContext& context, Arguments words, Plan& plan) {
+  plan.add_note(context.keyspace, words[1],
+                context.command == CommandId::geopos ? Note::geo_places : Note::geo_hashes);
+  add_scores_of(context, words[1], words.subspan(2), plan);
+  return true;
+}
+
+bool encode_geodist(const EncodeContext& context, Arguments words, Plan& plan) {
+  if (words.size() > 5) {
+    return plan.fail(text::kSyntax);
+  }
+  if (words.size() == 5 && !parse_unit(words[4])) {
+    return plan.fail(kUnknownUnit);
+  }
+  plan.add_note(context.keyspace, words[1], Note::geo_distance,
+                words.size() == 5 ? words[4] : base::ByteView("m"));
+  add_scores_of(context, words[1], words.subspan(2, 2), plan);
+  return true;
+}
+
+// A search around a place that is given, without STORE: the others take steps (job_geo.cc).
+bool encode_geo_search(const EncodeContext& context, Arguments words, Plan& plan) {
+  const base::ByteView key = words[source_of(context.command)];
+  GeoSearch search;
+  const std::string error = read_geo_search(context.command, words, GeoSource(), search);
+  if (!error.empty()) {  // Redis looks at the type of the key first
+    plan.add({.code = OpCode::refuse,
+              .keyspace = context.keyspace,
+              .flags = kSortedSet | codec::kRefuseAbsent,
+              .key = key,
+              .value = error});
+    return true;
+  }
+  plan.add_note(context.keyspace, key, Note::geo_search, encode_geo_search(search));
+  for (const std::string& bounds : score_bounds_of(search)) {
+    plan.add(range_between(context.keyspace, key, bounds));
+  }
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

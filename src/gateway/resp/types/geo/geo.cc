@@ -1,0 +1,228 @@
+#include "gateway/resp/types/geo/geo.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <cstdint>
+#include <numbers>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+constexpr double kEarthRadius = 6372797.560856;
+constexpr double kMercatorMax = 20037726.37;
+constexpr double kDegree = std::numbers::pi / 180;
+constexpr unsigned kStepsMax = 26;  // bits of a coordinate
+
+double radians(double angle) { return angle * kDegree; }
+double degrees(double angle) { return angle / kDegree; }
+
+// A coordinate between -max and max as a number of so many bits; one more at the upper bound.
+std::uint32_t fixed_of(double coordinate, double max, unsigned steps) {
+  const double part = (coordinate + max) / (max + max);
+  return static_cast<std::uint32_t>(part * static_cast<double>(1U << steps));
+}
+
+double coordinate_of(std::uint32_t fixed, double max, unsigned steps) {
+  return -max + fixed * 1.0 / static_cast<double>(1U << steps) * (max + max);
+}
+
+// Bits in the even places.
+std::uint64_t spread(std::uint32_t number) {
+  std::uint64_t bits = number;
+  bits = (bits | bits << 16U) & 0x0000ffff0000ffffU;
+  bits = (bits | bits << 8U) & 0x00ff00ff00ff00ffU;
+  bits = (bits | bits << 4U) & 0x0f0f0f0f0f0f0f0fU;
+  bits = (bits | bits << 2U) & 0x3333333333333333U;
+  return (bits | bits << 1U) & 0x5555555555555555U;
+}
+
+std::uint32_t gather(std::uint64_t bits) {
+  bits &= 0x5555555555555555U;
+  bits = (bits | bits >> 1U) & 0x3333333333333333U;
+  bits = (bits | bits >> 2U) & 0x0f0f0f0f0f0f0f0fU;
+  bits = (bits | bits >> 4U) & 0x00ff00ff00ff00ffU;
+  bits = (bits | bits >> 8U) & 0x0000ffff0000ffffU;
+  return static_cast<std::uint32_t>(bits | bits >> 16U);
+}
+
+// A part of the earth: its place among 2^steps columns and rows.
+struct Cell {
+  unsigned steps = 0;
+  std::uint32_t column = 0;  // of longitude
+  std::uint32_t row = 0;     // of latitude
+
+  [[nodiscard]] std::uint64_t bits() const { return spread(row) | spread(column) << 1U; }
+  [[nodiscard]] double west() const { return coordinate_of(column, kLongitudeMax, steps); }
+  [[nodiscard]] double east() const { return coordinate_of(column + 1, kLongitudeMax, steps); }
+  [[nodiscard]] double south() const { return coordinate_of(row, kLatitudeMax, steps); }
+  [[nodiscard]] double north() const { return coordinate_of(row + 1, kLatitudeMax, steps); }
+
+  // Behind the last one comes the first one.
+  [[nodiscard]] Cell beside(int columns, int rows) const {
+    const std::uint32_t mask = (1U << steps) - 1;
+    Cell cell = *this;
+    if (columns != 0) {
+      cell.column = (column + static_cast<std::uint32_t>(columns)) & mask;
+    }
+    if (rows != 0) {
+      cell.row = (row + static_cast<std::uint32_t>(rows)) & mask;
+    }
+    return cell;
+  }
+  [[nodiscard]] ScoreRange scores() const {
+    const unsigned rest = 2 * (kStepsMax - steps);
+    return {.first = static_cast<double>(bits() << rest),
+            .end = static_cast<double>((bits() + 1) << rest)};
+  }
+  friend bool operator==(const Cell&, const Cell&) = default;
+};
+
+Cell cell_of(GeoPlace place, unsigned steps) {
+  return {.steps = steps,
+          .column = fixed_of(place.longitude, kLongitudeMax, steps),
+          .row = fixed_of(place.latitude, kLatitudeMax, steps)};
+}
+
+struct Bounds {
+  double west = 0;
+  double east = 0;
+  double south = 0;
+  double north = 0;
+};
+
+// Meridians come nearer to each other towards the poles, so the far edge is the one that counts.
+Bounds bounds_of(const GeoShape& shape) {
+  const GeoPlace center = shape.center;
+  const double half_height = shape.is_box ? shape.height / 2 : shape.radius;
+  const double half_width = shape.is_box ? shape.width / 2 : shape.radius;
+  const double up = degrees(half_height / kEarthRadius);
+  const double edge = center.latitude < 0 ? center.latitude - up : center.latitude + up;
+  const double aside = degrees(half_width / kEarthRadius / std::cos(radians(edge)));
+  return {.west = center.longitude - aside,
+          .east = center.longitude + aside,
+          .south = center.latitude - up,
+          .north = center.latitude + up};
+}
+
+// So many that the cell and its neighbours cover a circle, in most cases.
+unsigned steps_for(double radius, double latitude) {
+  if (radius == 0) {
+    return kStepsMax;
+  }
+  int steps = -1;
+  while (radius < kMercatorMax) {
+    radius *= 2;
+    ++steps;
+  }
+  const double from_equator = std::abs(latitude);
+  steps -= (from_equator > 66 ? 1 : 0) + (from_equator > 80 ? 1 : 0);
+  return static_cast<unsigned>(std::clamp(steps, 1, static_cast<int>(kStepsMax)));
+}
+
+bool cover(const Cell& center, const Bounds& bounds) {
+  return center.beside(0, 1).north() >= bounds.north &&
+         center.beside(0, -1).south() <= bounds.south &&
+         center.beside(1, 0).east() >= bounds.east && center.beside(-1, 0).west() <= bounds.west;
+}
+
+double distance_along_meridian(double latitude, double other) {
+  return kEarthRadius * std::abs(radians(other) - radians(latitude));
+}
+
+}  // namespace
+
+double score_of(GeoPlace place) { return cell_of(place, kStepsMax).scores().first; }
+
+GeoPlace place_of(double score) {
+  constexpr double kEnd = 18446744073709551616.0;  // 2^64: scores may be any number
+  const std::uint64_t bits =
+      score >= 0 && score < kEnd ? static_cast<std::uint64_t>(score) : std::uint64_t{0};
+  const Cell cell{.steps = kStepsMax, .column = gather(bits >> 1U), .row = gather(bits)};
+  return {.longitude = std::clamp((cell.west() + cell.east()) / 2, -kLongitudeMax, kLongitudeMax),
+          .latitude = std::clamp((cell.south() + cell.north()) / 2, -kLatitudeMax, kLatitudeMax)};
+}
+
+std::string geohash_of(GeoPlace place) {
+  constexpr std::string_view kLetters = "0123456789bcdefghjkmnpqrstuvwxyz";
+  constexpr double kPole = 90;  // elsewhere a geohash goes up to the poles
+  constexpr unsigned kLetterBits = 5;
+  constexpr std::size_t kLength = 11;
+  const std::uint64_t bits = spread(fixed_of(place.latitude, kPole, kStepsMax)) |
+                             spread(fixed_of(place.longitude, kLongitudeMax, kStepsMax)) << 1U;
+  std::string text;
+  for (unsigned rest = 2 * kStepsMax; rest >= kLetterBits;) {
+    rest -= kLetterBits;
+    text.push_back(kLetters[bits >> rest & (kLetters.size() - 1)]);
+  }
+  text.resize(kLength, kLetters.front());
+  return text;
+}
+
+double distance_between(GeoPlace a, GeoPlace b) {
+  const double half_longitude = std::sin((radians(b.longitude) - radians(a.longitude)) / 2);
+  if (half_longitude == 0) {
+    return distance_along_meridian(a.latitude, b.latitude);
+  }
+  const double latitude = radians(a.latitude);
+  const double other = radians(b.latitude);
+  const double half_latitude = std::sin((other - latitude) / 2);
+  const double square = half_latitude * half_latitude +
+                        std::cos(latitude) * std::cos(other) * half_longitude * half_longitude;
+  return 2.0 * kEarthRadius * std::asin(std::sqrt(square));
+}
+
+std::optional<double> distance_inside(const GeoShape& shape, GeoPlace place) {
+  const GeoPlace center = shape.center;
+  if (shape.is_box) {
+    const GeoPlace abeam{.longitude = center.longitude, .latitude = place.latitude};
+    if (distance_along_meridian(place.latitude, center.latitude) > shape.height / 2 ||
+        distance_between(place, abeam) > shape.width / 2) {
+      return std::nullopt;
+    }
+    return distance_between(center, place);
+  }
+  const double distance = distance_between(center, place);
+  return distance > shape.radius ? std::nullopt : std::optional(distance);
+}
+
+std::vector<ScoreRange> ranges_around(const GeoShape& shape) {
+  const Bounds bounds = bounds_of(shape);
+  const double half_width = shape.width / 2;
+  const double half_height = shape.height / 2;
+  const double radius =
+      shape.is_box ? std::sqrt(half_width * half_width + half_height * half_height) : shape.radius;
+  unsigned steps = steps_for(radius, shape.center.latitude);
+  Cell center = cell_of(shape.center, steps);
+  if (steps > 1 && !cover(center, bounds)) {
+    center = cell_of(shape.center, --steps);
+  }
+  // What the shape does not reach is left out; not of the largest cells, which go round the earth.
+  const bool chooses = steps >= 2;
+  const bool no_south = chooses && center.south() < bounds.south;
+  const bool no_north = chooses && center.north() > bounds.north;
+  const bool no_west = chooses && center.west() < bounds.west;
+  const bool no_east = chooses && center.east() > bounds.east;
+  struct Step {
+    int columns;
+    int rows;
+  };
+  constexpr Step kSteps[] = {{0, 0}, {0, 1},  {0, -1}, {1, 0},  {-1, 0},
+                             {1, 1}, {-1, 1}, {1, -1}, {-1, -1}};
+  std::vector<ScoreRange> ranges;
+  Cell last;  // of the largest cells several neighbours are the same one
+  for (const Step& step : kSteps) {
+    const bool is_out_of_reach = (step.rows < 0 && no_south) || (step.rows > 0 && no_north) ||
+                                 (step.columns < 0 && no_west) || (step.columns > 0 && no_east);
+    const Cell cell = center.beside(step.columns, step.rows);
+    if (is_out_of_reach || cell == last) {
+      continue;
+    }
+    ranges.push_back(cell.scores());
+    last = cell;
+  }
+  return ranges;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,216 @@
+// Fields of hashes that expire: HEXPIRE, HTTL and their kind as in Redis 7.4; HGETEX, HSETEX and
+// HGETDEL as in 8.0.
+#include "codec/types/collection.h"
+#include "codec/types/field_expiry.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+// The latest that Redis takes, in the year 4199.
+constexpr std::int64_t kFieldTimeMax = (std::int64_t{1} << 46) - 1;
+
+// The four ways to say a time.
+struct FieldTime {
+  std::string_view option;
+  CommandId setter;
+  CommandId getter;
+  bool in_seconds;
+  bool from_now;
+};
+constexpr FieldTime kFieldTimes[] = {
+    {"ex", CommandId::hexpire, CommandId::httl, true, true},
+    {"px", CommandId::hpexpire, CommandId::hpttl, false, true},
+    {"exat", CommandId::hexpireat, CommandId::hexpiretime, true, false},
+    {"pxat", CommandId::hpexpireat, CommandId::hpexpiretime, false, false},
+};
+
+// Null: the word is none of them.
+const FieldTime* field_time_named(base::ByteView word) {
+  const auto* const time = std::ranges::find_if(
+      kFieldTimes, [&](const FieldTime& each) { return equals_ignoring_case(word, each.option); });
+  return time == std::end(kFieldTimes) ? nullptr : time;
+}
+
+// `FIELDS count ...` at the end of a command, and what Redis says of a bad count there.
+struct FieldList {
+  std::size_t words_each = 1;
+  std::string_view not_positive = "ERR Number of fields must be a positive integer";
+  std::string_view another = "ERR The `numfields` parameter must match the number of arguments";
+};
+
+// Reads the words of one command into its operation. The first mistake is the one that is told.
+class FieldCommand {
+ public:
+  FieldCommand(const EncodeContext& context, Arguments words, codec::OpCode code)
+      : context_(context),
+        words_(words),
+        operation_{.code = code, .keyspace = context.keyspace, .key = words[1]} {}
+
+  void add_flags(std::uint32_t flags) { operation_.flags |= flags; }
+  [[nodiscard]] bool has_any(std::uint32_t flags) const { return (operation_.flags & flags) != 0; }
+  void refuse(std::string_view mistake) {
+    if (mistake_.empty()) {
+      mistake_ = mistake;
+    }
+  }
+  [[nodiscard]] const std::string& mistake() const { return mistake_; }
+
+  void read_time(base::ByteView word, const FieldTime& time) {
+    const std::int64_t unit = time.in_seconds ? 1000 : 1;
+    const auto number = codec::parse_resp_integer(word);
+    if (!number) {
+      refuse(text::kNotInteger);
+    } else if (*number < 0) {
+      refuse("ERR invalid expire time, must be >= 0");
+    } else if (*number > (kFieldTimeMax - (time.from_now ? context_.now_ms : 0)) / unit) {
+      refuse(invalid_expire(spec_of(context_.command).name));
+    } else {
+      operation_.deadline_ms = *number * unit;
+      add_flags(codec::kFieldTimed | (time.from_now ? codec::kFieldFromNow : 0));
+    }
+  }
+
+  void read_fields(std::size_t at, const FieldList& form = {}) {
+    if (at + 1 >= words_.size() || !equals_ignoring_case(words_[at], "fields")) {
+      refuse("ERR Mandatory argument FIELDS is missing or not at the right position");
+      return;
+    }
+    const Arguments rest = words_.subspan(at + 2);
+    const std::int64_t count = codec::parse_resp_integer(words_[at + 1]).value_or(0);
+    if (count < 1) {
+      refuse(form.not_positive);
+    } else if (static_cast<std::size_t>(count) * form.words_each != rest.size()) {
+      refuse(form.another);
+    }
+    for (std::size_t i = 0; i < rest.size() && mistake_.empty(); ++i) {
+      if (i % form.words_each == 0 && rest[i].size() > kElementNameMax) {
+        refuse(text::kNameTooLong);
+      }
+      codec::append_item(list_, rest[i]);
+    }
+  }
+
+  // A key of another type is told rather than a mistake, as by Redis.
+  bool add_to(Plan& plan) {
+    operation_.value = list_;
+    if (!mistake_.empty()) {
+      operation_.code = codec::OpCode::refuse;
+      operation_.flags = codec::flags_for(codec::DataType::hash, codec::kRefuseAbsent);
+      operation_.value = mistake_;
+    }
+    plan.add(operation_);
+    return true;
+  }
+
+ private:
+  const EncodeContext& context_;
+  Arguments words_;
+  codec::Operation operation_;
+  std::string list_;
+  std::string mistake_;
+};
+
+}  // namespace
+
+bool encode_hexpire(const EncodeContext& context, Arguments words, Plan& plan) {
+  constexpr std::pair<std::string_view, std::uint32_t> kConditions[] = {
+      {"nx", codec::kExpireIfNone},
+      {"xx", codec::kExpireIfSome},
+      {"gt", codec::kExpireIfGreater},
+      {"lt", codec::kExpireIfLess}};
+  FieldCommand command(context, words, codec::OpCode::field_expire);
+  command.read_time(words[2], *std::ranges::find(kFieldTimes, context.command, &FieldTime::setter));
+  std::size_t fields_at = 3;
+  for (const auto& [name, flag] : kConditions) {
+    if (equals_ignoring_case(words[3], name)) {
+      command.add_flags(flag);
+      ++fields_at;
+    }
+  }
+  command.read_fields(fields_at,
+                      {.not_positive = "ERR Parameter `numFields` should be greater than 0"});
+  return command.add_to(plan);
+}
+
+bool encode_httl(const EncodeContext& context, Arguments words, Plan& plan) {
+  const FieldTime& time = *std::ranges::find(kFieldTimes, context.command, &FieldTime::getter);
+  FieldCommand command(context, words, codec::OpCode::field_deadlines);
+  command.add_flags((time.in_seconds ? codec::kFieldSeconds : 0) |
+                    (time.from_now ? codec::kFieldFromNow : 0));
+  command.read_fields(2);
+  return command.add_to(plan);
+}
+
+bool encode_hpersist(const EncodeContext& context, Arguments words, Plan& plan) {
+  FieldCommand command(context, words, codec::OpCode::field_expire);
+  command.read_fields(2);
+  return command.add_to(plan);
+}
+
+// As HGETEX with PXAT 0.
+bool encode_hgetdel(const EncodeContext& context, Arguments words, Plan& plan) {
+  FieldCommand command(context, words, codec::OpCode::field_expire);
+  command.add_flags(codec::kFieldValues | codec::kFieldTimed);
+  command.read_fields(2);
+  return command.add_to(plan);
+}
+
+bool encode_hgetex(const EncodeContext& context, Arguments words, Plan& plan) {
+  const FieldTime* const time = field_time_named(words[2]);
+  if (time == nullptr && !equals_ignoring_case(words[2], "persist")) {
+    FieldCommand read(context, words, codec::OpCode::element_get);
+    read.add_flags(codec::flags_for(codec::DataType::hash));
+    read.read_fields(2);
+    return read.add_to(plan);
+  }
+  FieldCommand command(context, words, codec::OpCode::field_expire);
+  command.add_flags(codec::kFieldValues);
+  if (time != nullptr) {
+    command.read_time(words[3], *time);
+  }
+  command.read_fields(time != nullptr ? 4 : 3);
+  return command.add_to(plan);
+}
+
+// Of this one alone Redis tells mistakes before it looks at the key.
+bool encode_hsetex(const EncodeContext& context, Arguments words, Plan& plan) {
+  FieldCommand command(context, words, codec::OpCode::field_put);
+  std::size_t at = 2;
+  for (; at < words.size() && !equals_ignoring_case(words[at], "fields"); ++at) {
+    const FieldTime* const time = field_time_named(words[at]);
+    const bool if_absent = equals_ignoring_case(words[at], "fnx");
+    if (if_absent || equals_ignoring_case(words[at], "fxx")) {
+      if (command.has_any(codec::kSetIfAbsent | codec::kSetIfPresent)) {
+        command.refuse("ERR Only one of FXX or FNX arguments can be specified");
+      }
+      command.add_flags(if_absent ? codec::kSetIfAbsent : codec::kSetIfPresent);
+    } else if (time == nullptr && !equals_ignoring_case(words[at], "keepttl")) {
+      constexpr std::size_t kShownMax = 128;
+      command.refuse("ERR unknown argument: " + std::string(words[at].substr(0, kShownMax)));
+    } else if (command.has_any(codec::kFieldTimed | codec::kSetKeepDeadline)) {
+      command.refuse("ERR Only one of EX, PX, EXAT, PXAT or KEEPTTL arguments can be specified");
+    } else if (time == nullptr) {
+      command.add_flags(codec::kSetKeepDeadline);
+    } else if (++at < words.size()) {
+      command.read_time(words[at], *time);
+    }
+  }
+  const std::string arity = wrong_arity("hsetex");
+  if (at + 1 >= words.size()) {
+    command.refuse(arity);
+  }
+  command.read_fields(
+      at, {.words_each = 2, .not_positive = "ERR invalid number of fields", .another = arity});
+  return command.mistake().empty() ? command.add_to(plan) : plan.fail(command.mistake());
+}
+
+}  // namespace ostraka::gateway::resp

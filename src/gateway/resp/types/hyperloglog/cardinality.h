@@ -1,0 +1,21 @@
+// How HyperLogLogs count, the same way as Redis 7.0: which register an element belongs to, and how
+// many different elements there were, by the ranks of all registers.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "base/bytes.h"
+#include "codec/types/hyperloglog.h"
+
+#include <array>
+#include <cstdint>
+
+namespace ostraka::gateway::resp {
+
+[[nodiscard]] codec::RegisterMark mark_of(base::ByteView element);
+
+// How many registers have each rank.
+using RankCounts = std::array<std::int64_t, codec::kRegisterRanks>;
+[[nodiscard]] std::int64_t estimate_cardinality(const RankCounts& counts);
+
+}  // namespace ostraka::gateway::resp

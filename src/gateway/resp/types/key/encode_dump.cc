@@ -1,0 +1,384 @@
+// DUMP and RESTORE: a value as Redis writes it. The value is read and written by the operations of
+// its type.
+#include "codec/types/collection.h"
+#include "codec/command/write_reason.h"
+#include "codec/resp/resp_number.h"
+#include "codec/types/stream.h"
+#include "gateway/resp/types/stream/dump_stream.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "rdb/encoding.h"
+#include "rdb/value.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::DataType;
+using codec::OpCode;
+using codec::Operation;
+using codec::ResultReader;
+using codec::ResultValue;
+using codec::ValueKind;
+
+constexpr std::string_view kBusyKey = "BUSYKEY Target key name already exists.";
+constexpr std::uint32_t kPairs = codec::kElementNames | codec::kElementValues;
+
+constexpr std::string_view kBadFooter = "ERR DUMP payload version or checksum are wrong";
+constexpr std::string_view kBadFormat = "ERR Bad data format";
+// Of a whole value: a few compressed bytes can stand for many.
+constexpr std::size_t kValueBytesMax = std::size_t{128} << 20;
+
+// One read for each type; all but one fail.
+struct Read {
+  DataType type;
+  OpCode code;
+  std::uint32_t flags;
+  std::int64_t last;
+};
+constexpr Read kReads[] = {
+    {DataType::string, OpCode::get, 0, 0},
+    {DataType::list, OpCode::list_range, 0, -1},
+    {DataType::hash, OpCode::element_all,
+     codec::flags_for(DataType::hash, kPairs | codec::kElementDeadlines), 0},
+    {DataType::set, OpCode::element_all, codec::flags_for(DataType::set, codec::kElementNames), 0},
+    {DataType::sorted_set, OpCode::sorted_range, kPairs, -1},
+};
+
+struct DumpedValue final : rdb::Visitor {
+  void on_item(std::string item) override { items.push_back(std::move(item)); }
+  void on_deadline(std::int64_t ms) override { base::Writer(deadlines).i64(ms); }
+  void on_entry(rdb::StreamEntry entry) override { entries.push_back(std::move(entry)); }
+  void on_stream(rdb::StreamState rest) override { state = std::move(rest); }
+
+  DataType type = DataType::string;
+  std::vector<std::string> items;
+  std::string deadlines;  // of fields, as field_put takes them
+  std::vector<rdb::StreamEntry> entries;
+  rdb::StreamState state;
+};
+
+// An error reply, or nothing.
+std::string_view read_payload(base::ByteView payload, DumpedValue& value) {
+  const std::optional<base::ByteView> body = rdb::read_footer(payload);
+  if (!body || body->empty()) {
+    return body ? kBadFormat : kBadFooter;
+  }
+  base::Reader in(*body);
+  const std::uint8_t form = in.u8();
+  const rdb::Dialect dialect = rdb::dialect_of(payload);
+  value.type = rdb::type_of(form, dialect).value_or(DataType::string);
+  return rdb::read_value(form, in, kValueBytesMax, value, dialect) && in.finished() ? ""
+                                                                                    : kBadFormat;
+}
+
+bool has_long_name(const rdb::StreamState& state) {
+  return std::ranges::any_of(state.groups, [](const rdb::StreamGroup& group) {
+    return group.name.size() > kElementNameMax ||
+           std::ranges::any_of(group.consumers, [](const rdb::Consumer& consumer) {
+             return consumer.name.size() > kElementNameMax;
+           });
+  });
+}
+
+struct RestoreOptions {
+  bool replaces = false;
+  bool is_absolute = false;
+  std::string error = {};
+};
+
+// Idle times and frequencies are read, and not kept.
+bool read_number(base::ByteView word, std::int64_t max, std::string_view refusal,
+                 RestoreOptions& options) {
+  const auto number = codec::parse_resp_integer(word);
+  if (!number) {
+    options.error = text::kNotInteger;
+  } else if (*number < 0 || *number > max) {
+    options.error = refusal;
+  }
+  return options.error.empty();
+}
+
+RestoreOptions read_restore_options(Arguments words) {
+  constexpr std::int64_t kFrequencyMax = 255;
+  constexpr std::int64_t kIdleMax = std::int64_t{1} << 62;
+  RestoreOptions options;
+  for (std::size_t i = 0; i < words.size() && options.error.empty(); ++i) {
+    const bool has_value = i + 1 < words.size();
+    if (equals_ignoring_case(words[i], "replace")) {
+      options.replaces = true;
+    } else if (equals_ignoring_case(words[i], "absttl")) {
+      options.is_absolute = true;
+    } else if (has_value && equals_ignoring_case(words[i], "idletime")) {
+      static_cast<void>(
+          read_number(words[++i], kIdleMax, "ERR Invalid IDLETIME value, must be >= 0", options));
+    } else if (has_value && equals_ignoring_case(words[i], "freq")) {
+      static_cast<void>(read_number(words[++i], kFrequencyMax,
+                                    "ERR Invalid FREQ value, must be >= 0 and <= 255", options));
+    } else {
+      options.error = text::kSyntax;
+    }
+  }
+  return options;
+}
+
+// The operation that makes the value; an error reply, or nothing.
+std::string plan_value(const DumpedValue& value, Operation& put, std::string& list) {
+  if (value.type == DataType::stream) {
+    return has_long_name(value.state) ? std::string(text::kNameTooLong) : std::string();
+  }
+  if (value.type == DataType::string) {
+    put.code = OpCode::set;
+    list = value.items.front();
+    return {};
+  }
+  const std::size_t step =
+      value.type == DataType::hash || value.type == DataType::sorted_set ? 2 : 1;
+  for (std::size_t i = 0; i < value.items.size(); i += step) {
+    const std::string& name = value.items[i];
+    if (value.type != DataType::list && name.size() > kElementNameMax) {
+      return std::string(text::kNameTooLong);
+    }
+    if (value.type == DataType::sorted_set) {
+      codec::append_item(list, value.items[i + 1]);
+    }
+    codec::append_item(list, name);
+    if (value.type == DataType::hash) {
+      codec::append_item(list, value.items[i + 1]);
+    }
+  }
+  if (value.type == DataType::list) {
+    put.code = OpCode::list_push;
+  } else if (value.type == DataType::sorted_set) {
+    put.code = OpCode::sorted_put;
+  } else if (!value.deadlines.empty()) {
+    put.code = OpCode::field_put;
+    put.key2 = value.deadlines;
+  } else {
+    put.code = OpCode::element_put;
+    put.flags = codec::flags_for(value.type);
+  }
+  return {};
+}
+
+// A value whose time has passed is never there: nobody may hear of it.
+void plan_past(const EncodeContext& context, base::ByteView key, bool replaces, Plan& plan) {
+  const OpCode code = replaces ? OpCode::remove : OpCode::exists;
+  plan.add({.code = code, .keyspace = context.keyspace, .key = key});
+  if (!replaces) {  // a guard of RESTORE has something behind it
+    plan.add({.code = code, .keyspace = context.keyspace, .key = key});
+  }
+  plan.render_as(replaces ? Render::all_ok : Render::restored);
+}
+
+// Of a read of kReads that has not failed; an absent key leaves `payload` as it is. False: these
+// are not its results.
+bool dump_items(DataType type, const ResultValue& value, ResultReader& results,
+                std::optional<std::string>& payload) {
+  std::vector<base::ByteView> items;
+  std::vector<std::int64_t> deadlines;
+  if (value.kind == ValueKind::bytes) {
+    items.push_back(value.bytes);
+  }
+  ResultValue item;
+  for (std::int64_t i = 0; value.kind == ValueKind::array && i < value.integer; ++i) {
+    if (!results.take(item)) {
+      return false;
+    }
+    if (item.kind == ValueKind::bytes) {
+      items.push_back(item.bytes);
+    } else if (item.kind == ValueKind::integer && items.size() >= 2) {
+      deadlines.resize(items.size() / 2);
+      deadlines.back() = item.integer;
+    } else {
+      return false;
+    }
+  }
+  if (!items.empty()) {
+    payload =
+        type == DataType::hash ? rdb::write_hash(items, deadlines) : rdb::write_value(type, items);
+  }
+  return true;
+}
+
+}  // namespace
+
+bool encode_dump(const EncodeContext& context, Arguments words, Plan& plan) {
+  for (const Read& read : kReads) {
+    plan.add({.code = read.code,
+              .keyspace = context.keyspace,
+              .flags = read.flags,
+              .number2 = read.last,
+              .key = words[1]});
+  }
+  plan.add({.code = OpCode::stream_info,
+            .keyspace = context.keyspace,
+            .flags = codec::kStreamFull,
+            .key = words[1]});
+  plan.render_as(Render::dumped);
+  return true;
+}
+
+bool encode_restore(const EncodeContext& context, Arguments words, Plan& plan) {
+  const RestoreOptions options = read_restore_options(words.subspan(4));
+  if (!options.error.empty()) {
+    return plan.fail(options.error);
+  }
+  std::string error;
+  const auto ttl = codec::parse_resp_integer(words[2]);
+  if (!ttl) {
+    error = text::kNotInteger;
+  } else if (*ttl < 0) {
+    error = "ERR Invalid TTL value, must be >= 0";
+  }
+  DumpedValue value;
+  if (error.empty()) {
+    error = read_payload(words[3], value);
+  }
+  Operation put{.keyspace = context.keyspace, .key = words[1]};
+  std::string list;
+  if (error.empty()) {
+    error = plan_value(value, put, list);
+  }
+  if (!error.empty() && options.replaces) {
+    return plan.fail(error);
+  }
+  if (!error.empty()) {  // unless the key is there, which is the first thing that Redis says
+    plan.add({.code = OpCode::exists, .keyspace = context.keyspace, .key = words[1]});
+    plan.add({.code = OpCode::note, .keyspace = context.keyspace, .key = words[1], .value = error});
+    plan.render_as(Render::restored);
+    return true;
+  }
+  if (options.is_absolute && *ttl != 0 && *ttl <= context.now_ms) {
+    plan_past(context, words[1], options.replaces, plan);
+    return true;
+  }
+  put.value = list;
+  put.number2 = codec::because(codec::Reason::restore);
+  constexpr std::int64_t kPart = codec::because(codec::Reason::part_of_another);
+  plan.add({.code = options.replaces ? OpCode::remove : OpCode::set_if_absent_all,
+            .keyspace = context.keyspace,
+            .number2 = options.replaces ? kPart : 0,
+            .key = words[1]});
+  const bool is_stream = value.type == DataType::stream;
+  if (is_stream) {
+    plan_stream(context, words[1], value.entries, value.state, plan);
+  } else {
+    plan.add(put);
+  }
+  if (*ttl != 0) {
+    plan.add({.code = options.is_absolute ? OpCode::expire_at : OpCode::expire_in,
+              .keyspace = context.keyspace,
+              .number2 = kPart,
+              .deadline_ms = *ttl,
+              .key = words[1]});
+  }
+  plan.render_as(!options.replaces ? Render::restored
+                 : is_stream       ? Render::replaced
+                                   : Render::all_ok);
+  return true;
+}
+
+bool restore_has_joined_steps(Arguments words, bool in_transaction) {
+  return in_transaction && !read_restore_options(words.subspan(4)).replaces;
+}
+
+bool render_dumped(ResultReader& results, codec::RespWriter& reply) {
+  std::optional<std::string> payload;
+  ResultValue value;
+  for (const Read& read : kReads) {
+    const auto more = results.next(value);
+    if (!more.has_value() || !*more) {
+      return false;
+    }
+    if (value.kind == ValueKind::failure) {
+      const auto failure = static_cast<codec::Failure>(value.integer);
+      if (failure != codec::Failure::wrong_type) {
+        reply.error(failure_reply(failure));
+        return true;
+      }
+      continue;
+    }
+    if (!dump_items(read.type, value, results, payload)) {
+      return false;
+    }
+  }
+  const auto more = results.next(value);
+  if (!more.has_value() || !*more) {
+    return false;
+  }
+  if (value.kind == ValueKind::array) {
+    payload = dump_stream(results);
+    if (!payload) {
+      return false;
+    }
+  } else if (const auto failure = static_cast<codec::Failure>(value.integer);
+             failure != codec::Failure::wrong_type && failure != codec::Failure::no_such_key) {
+    reply.error(failure_reply(failure));
+    return true;
+  }
+  if (payload) {
+    rdb::append_footer(*payload, rdb::has_deadlines(static_cast<std::uint8_t>(payload->front()))
+                                     ? rdb::kVersionWithDeadlines
+                                     : rdb::kVersion);
+    reply.bulk(*payload);
+  } else {
+    reply.null();
+  }
+  return true;
+}
+
+namespace {
+
+// With all that is in it.
+bool next_whole(ResultReader& results, ResultValue& value) {
+  const auto more = results.next(value);
+  bool ok = more.has_value() && *more;
+  ResultValue child;
+  for (std::int64_t i = 0; ok && value.kind == ValueKind::array && i < value.integer; ++i) {
+    ok = next_whole(results, child);
+  }
+  return ok;
+}
+
+}  // namespace
+
+// The guard that the key is not there, and the operations behind it; or whether it is there, and
+// the error that is told when it is not.
+bool render_restored(Render render, std::uint32_t operations, ResultReader& results,
+                     codec::RespWriter& reply) {
+  constexpr std::uint32_t kWithError = 2;
+  ResultValue value;
+  std::string_view error;
+  for (std::uint32_t i = 0; i < operations && error.empty(); ++i) {
+    if (!next_whole(results, value)) {
+      return false;
+    }
+    // A guard that fails ends the command: nothing is behind it.
+    const bool is_there = i == 0 && render == Render::restored &&
+                          value.kind == ValueKind::integer &&
+                          (value.integer != 0 || results.remaining() == 0);
+    if (is_there) {
+      error = kBusyKey;
+    } else if (value.kind == ValueKind::failure) {
+      error = failure_reply(static_cast<codec::Failure>(value.integer));
+    } else if (value.kind == ValueKind::bytes && operations == kWithError) {
+      error = value.bytes;
+    }
+  }
+  if (error.empty()) {
+    reply.simple("OK");
+  } else {
+    reply.error(error);
+  }
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,312 @@
+#include "codec/cluster/position.h"
+#include "codec/resp/resp_number.h"
+#include "codec/txn/transaction.h"
+#include "gateway/resp/database/databases.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/consistency/leaderless_commands.h"
+#include "gateway/resp/database/colocation.h"
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::OpCode;
+using codec::Operation;
+
+bool add_each(const EncodeContext& context, Arguments words, OpCode code, Plan& plan) {
+  for (const base::ByteView key : words.subspan(1)) {
+    plan.add({.code = code, .keyspace = context.keyspace, .key = key});
+  }
+  plan.render_as(Render::sum);
+  return true;
+}
+
+// NX, XX, GT, LT in any case and order.
+bool read_expire_flags(Arguments options, std::uint32_t& flags, Plan& plan) {
+  for (const base::ByteView option : options) {
+    if (equals_ignoring_case(option, "nx")) {
+      flags |= codec::kExpireIfNone;
+    } else if (equals_ignoring_case(option, "xx")) {
+      flags |= codec::kExpireIfSome;
+    } else if (equals_ignoring_case(option, "gt")) {
+      flags |= codec::kExpireIfGreater;
+    } else if (equals_ignoring_case(option, "lt")) {
+      flags |= codec::kExpireIfLess;
+    } else {
+      return plan.fail("ERR Unsupported option " +
+                       std::string(option.substr(0, option.find('\0'))));
+    }
+  }
+  constexpr std::uint32_t kOthers =
+      codec::kExpireIfSome | codec::kExpireIfGreater | codec::kExpireIfLess;
+  if ((flags & codec::kExpireIfNone) != 0 && (flags & kOthers) != 0) {
+    return plan.fail("ERR NX and XX, GT or LT options at the same time are not compatible");
+  }
+  constexpr std::uint32_t kBoth = codec::kExpireIfGreater | codec::kExpireIfLess;
+  if ((flags & kBoth) == kBoth) {
+    return plan.fail("ERR GT and LT options at the same time are not compatible");
+  }
+  return true;
+}
+
+}  // namespace
+
+bool encode_remove(const EncodeContext& context, Arguments words, Plan& plan) {
+  return add_each(context, words, OpCode::remove, plan);
+}
+
+bool encode_exists(const EncodeContext& context, Arguments words, Plan& plan) {
+  return add_each(context, words, OpCode::exists, plan);
+}
+
+bool encode_type(const EncodeContext& context, Arguments words, Plan& plan) {
+  const bool any_type = has_collections(context.server);
+  plan.add({.code = any_type ? OpCode::type_of : OpCode::exists,
+            .keyspace = context.keyspace,
+            .key = words[1]});
+  plan.render_as(any_type ? Render::type_name : Render::type);
+  return true;
+}
+
+bool encode_rename(const EncodeContext& context, Arguments words, Plan& plan) {
+  const bool if_absent = context.command == CommandId::renamenx;
+  plan.add({.code = OpCode::rename,
+            .keyspace = context.keyspace,
+            .flags = if_absent ? codec::kRenameIfAbsent : 0,
+            .key = words[1],
+            .key2 = words[2]});
+  return true;
+}
+
+bool encode_copy(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::uint32_t flags = 0;
+  ChosenDatabase destination{.keyspace = context.keyspace, .partition = context.partition};
+  for (std::size_t i = 3; i < words.size(); ++i) {
+    if (equals_ignoring_case(words[i], "replace")) {
+      flags |= codec::kCopyReplace;
+    } else if (equals_ignoring_case(words[i], "db") && i + 1 < words.size()) {
+      const DatabaseChoice choice = choose_database(context.server, words[++i]);
+      if (!choice) {
+        return plan.fail(choice.error() == text::kNoSelect ? text::kNoCopy : choice.error());
+      }
+      destination = *choice;
+    } else {
+      return plan.fail(text::kSyntax);
+    }
+  }
+  if (destination.keyspace == context.keyspace && words[1] == words[2]) {
+    return plan.fail(text::kSameObject);
+  }
+  if (destination.is_leaderless()) {
+    return plan.fail(kNoLeaderlessTransaction);
+  }
+  const bool is_cut = destination.is_cut() || context.partition != model::Partition::whole;
+  if (destination.keyspace != context.keyspace && is_cut && !spans_shards(context.server)) {
+    return plan.fail(text::kCopyApart);
+  }
+  plan.add({.code = OpCode::copy,
+            .keyspace = context.keyspace,
+            .keyspace2 = destination.keyspace,
+            .flags = flags,
+            .key = words[1],
+            .key2 = words[2]});
+  return true;
+}
+
+bool encode_move(const EncodeContext& context, Arguments words, Plan& plan) {
+  if (context.server.options.cluster != nullptr) {
+    return plan.fail("ERR MOVE is not allowed in cluster mode");
+  }
+  const DatabaseChoice choice = choose_database(context.server, words[2]);
+  if (!choice) {
+    return plan.fail(choice.error());
+  }
+  if (choice->keyspace == context.keyspace) {
+    return plan.fail(text::kSameObject);
+  }
+  if (choice->is_leaderless()) {
+    return plan.fail(kNoLeaderlessTransaction);
+  }
+  const bool is_cut = choice->is_cut() || context.partition != model::Partition::whole;
+  if (is_cut && !spans_shards(context.server)) {
+    return plan.fail("CROSSSLOT MOVE works among databases 0 to 15 only");
+  }
+  plan.add({.code = OpCode::copy,
+            .keyspace = context.keyspace,
+            .keyspace2 = choice->keyspace,
+            .flags = codec::kCopyMove,
+            .key = words[1],
+            .key2 = words[1]});
+  return true;
+}
+
+bool encode_swapdb(const EncodeContext& context, Arguments words, Plan& plan) {
+  if (context.server.options.cluster != nullptr) {
+    return plan.fail("ERR SWAPDB is not allowed in cluster mode");
+  }
+  const DatabaseChoice first = choose_database(context.server, words[1]);
+  const DatabaseChoice second = choose_database(context.server, words[2]);
+  if (!first && first.error() == text::kNotInteger) {
+    return plan.fail("ERR invalid first DB index");
+  }
+  if (!second && second.error() == text::kNotInteger) {
+    return plan.fail("ERR invalid second DB index");
+  }
+  if (!first || !second) {
+    return plan.fail(first ? second.error() : first.error());
+  }
+  if (first->is_leaderless() || second->is_leaderless()) {
+    return plan.fail(kNoLeaderlessTransaction);
+  }
+  if ((first->is_cut() || second->is_cut()) && !spans_shards(context.server)) {
+    return plan.fail("ERR SWAPDB works among databases 0 to 15 only");
+  }
+  plan.add(
+      {.code = OpCode::swap_keyspaces, .keyspace = first->keyspace, .keyspace2 = second->keyspace});
+  return true;
+}
+
+bool encode_expire(const EncodeContext& context, Arguments words, Plan& plan) {
+  std::uint32_t flags = 0;
+  if (!read_expire_flags(words.subspan(3), flags, plan)) {
+    return false;
+  }
+  const auto number = codec::parse_resp_integer(words[2]);
+  if (!number) {
+    return plan.fail(text::kNotInteger);
+  }
+  const bool seconds =
+      context.command == CommandId::expire || context.command == CommandId::expireat;
+  const bool relative =
+      context.command == CommandId::expire || context.command == CommandId::pexpire;
+  const auto deadline =
+      deadline_from(*number, seconds ? TimeUnit::seconds : TimeUnit::milliseconds,
+                    relative ? TimeBase::relative : TimeBase::absolute, context.now_ms);
+  if (!deadline) {
+    return plan.fail(invalid_expire(spec_of(context.command).name));
+  }
+  plan.add({.code = relative ? OpCode::expire_in : OpCode::expire_at,
+            .keyspace = context.keyspace,
+            .flags = flags,
+            .deadline_ms = *deadline,
+            .key = words[1]});
+  return true;
+}
+
+bool encode_persist(const EncodeContext& context, Arguments words, Plan& plan) {
+  plan.add({.code = OpCode::persist, .keyspace = context.keyspace, .key = words[1]});
+  return true;
+}
+
+bool encode_ttl(const EncodeContext& context, Arguments words, Plan& plan) {
+  plan.add({.code = OpCode::deadline, .keyspace = context.keyspace, .key = words[1]});
+  if (context.command == CommandId::expiretime) {
+    plan.render_as(Render::deadline_s);
+    return true;
+  }
+  if (context.command == CommandId::pexpiretime) {
+    return true;
+  }
+  plan.add({.code = OpCode::log_time, .keyspace = context.keyspace});
+  plan.render_as(context.command == CommandId::ttl ? Render::time_left_s : Render::time_left_ms);
+  return true;
+}
+
+bool encode_object(const EncodeContext& context, Arguments words, Plan& plan) {
+  Operation operation{.code = OpCode::get, .keyspace = context.keyspace, .key = words[2]};
+  if (context.command == CommandId::object_encoding) {
+    if (has_collections(context.server)) {
+      plan.add({.code = OpCode::encoding_of, .keyspace = context.keyspace, .key = words[2]});
+    }
+    plan.render_as(Render::encoding);
+  } else if (context.command == CommandId::object_refcount) {
+    plan.render_as(Render::refcount);
+  } else {
+    operation.code = OpCode::exists;
+    plan.render_as(context.command == CommandId::object_idletime ? Render::idle_time
+                                                                 : Render::access_frequency);
+  }
+  plan.add(operation);
+  return true;
+}
+
+bool encode_memory_usage(const EncodeContext& context, Arguments words, Plan& plan) {
+  constexpr std::int64_t kSamplesUsual = 5;
+  std::int64_t samples = kSamplesUsual;
+  for (std::size_t i = 3; i < words.size(); i += 2) {
+    if (!equals_ignoring_case(words[i], "samples") || i + 1 == words.size()) {
+      return plan.fail(text::kSyntax);
+    }
+    const auto number = codec::parse_resp_integer(words[i + 1]);
+    if (!number) {
+      return plan.fail(text::kNotInteger);
+    }
+    if (*number < 0) {
+      return plan.fail(text::kSyntax);
+    }
+    samples = *number;
+  }
+  plan.add({.code = OpCode::memory_of,
+            .keyspace = context.keyspace,
+            .number = samples,
+            .key = words[2]});
+  return true;
+}
+
+bool encode_randomkey(const EncodeContext& context, Arguments /*words*/, Plan& plan) {
+  plan.add({.code = OpCode::random_key,
+            .keyspace = context.keyspace,
+            .number = static_cast<std::int64_t>(context.random)});
+  return true;
+}
+
+// A scan of the state machine takes an empty pattern for none; Redis' matches the empty key only.
+bool encode_keys(const EncodeContext& context, Arguments words, Plan& plan) {
+  const base::ByteView pattern = words[1];
+  std::string empty_key;
+  if (pattern.empty()) {
+    codec::append_position(empty_key, context.partition, {});
+  }
+  plan.add({.code = OpCode::scan,
+            .keyspace = context.keyspace,
+            .number = codec::kAllAtOnce,
+            .key = empty_key,
+            .key2 = pattern.empty() ? empty_key + '\0' : std::string(),
+            .value = pattern == "*" ? base::ByteView() : pattern});
+  plan.render_as(Render::keys);
+  return true;
+}
+
+bool encode_dbsize(const EncodeContext& context, Arguments /*words*/, Plan& plan) {
+  const bool is_cut = context.partition != model::Partition::whole;
+  plan.add({.code = OpCode::count,
+            .keyspace = context.keyspace,
+            .number = is_cut ? codec::kAllAtOnce : 0});
+  plan.render_as(Render::total);
+  return true;
+}
+
+bool encode_flush(const EncodeContext& context, Arguments words, Plan& plan) {
+  const bool known_option =
+      words.size() == 1 || (words.size() == 2 && (equals_ignoring_case(words[1], "async") ||
+                                                  equals_ignoring_case(words[1], "sync")));
+  if (!known_option) {
+    return plan.fail(text::kSyntax);
+  }
+  if (context.command == CommandId::flushdb || context.server.options.cluster != nullptr) {
+    plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
+  } else {
+    for (std::uint32_t database = 0; database < kDatabases; ++database) {
+      plan.add({.code = OpCode::flush_keyspace,
+                .keyspace = current_database(context.server, {.number = database}).keyspace});
+    }
+    // Other keyspaces may be other people's; who has chosen this one expects it to be empty.
+    if (context.database_number >= kDatabases && spans_shards(context.server)) {
+      plan.add({.code = OpCode::flush_keyspace, .keyspace = context.keyspace});
+    }
+  }
+  plan.render_as(Render::all_ok);
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

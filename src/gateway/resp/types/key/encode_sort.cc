@@ -1,0 +1,50 @@
+// SORT of the elements of a key alone; what takes steps is in job_sort.cc.
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/types/key/sorting.h"
+#include "gateway/resp/database/colocation.h"
+
+#include <cstddef>
+#include <string>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+
+bool encode_sort(const EncodeContext& context, Arguments words, Plan& plan) {
+  Sorting sorting;
+  const bool has_any_key =
+      context.partition == model::Partition::whole || spans_shards(context.server);
+  const std::string error = read_sorting(words, has_any_key, sorting);
+  if (!error.empty()) {
+    return plan.fail(error);
+  }
+  plan.add_note(context.keyspace, words[1], Note::sorted, encode_sorting(sorting));
+  for (std::size_t read = 0; read < kSortReads; ++read) {
+    plan.add(read_to_sort(read, context.keyspace, words[1]));
+  }
+  return true;
+}
+
+bool render_sorted(base::ByteView details, codec::ResultReader& results, codec::RespWriter& reply) {
+  Sorting sorting;
+  SortSource source;
+  if (!decode_sorting(details, sorting) || !read_elements(results, source)) {
+    return false;
+  }
+  if (source.failure) {
+    reply.error(failure_reply(*source.failure));
+    return true;
+  }
+  const auto elements = sort_elements(sorting, std::move(source));
+  if (!elements) {
+    reply.error(kNoNumber);
+    return true;
+  }
+  reply.array(elements->size());
+  for (const std::string& element : *elements) {
+    reply.bulk(element);
+  }
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

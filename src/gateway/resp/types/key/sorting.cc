@@ -1,0 +1,253 @@
+#include "gateway/resp/types/key/sorting.h"
+
+#include "codec/types/collection.h"
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+
+#include <algorithm>
+#include <cerrno>
+#include <cmath>
+#include <cstdlib>
+#include <utility>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::OpCode;
+using codec::ResultValue;
+using codec::ValueKind;
+
+constexpr std::uint8_t kDescending = 1;
+constexpr std::uint8_t kAlpha = 2;
+constexpr std::uint8_t kKeeps = 4;
+constexpr std::string_view kNoOtherKeys = " option of SORT denied in cluster mode.";
+
+// Redis reads up to the first zero byte, and nothing at all is 0.
+std::optional<double> parse_weight(const std::string& text) {
+  char* end = nullptr;
+  errno = 0;
+  const double weight = std::strtod(text.c_str(), &end);
+  return *end != '\0' || errno == ERANGE || std::isnan(weight) ? std::nullopt
+                                                               : std::optional(weight);
+}
+
+struct Weighed {
+  SortItem item;
+  std::size_t rank = 0;  // in the key
+  double score = 0;
+};
+
+// Negative, 0, positive.
+int compare_texts(const Sorting& sorting, const SortItem& a, const SortItem& b) {
+  if (!sorting.by) {
+    return a.element.compare(b.element);
+  }
+  if (!a.weight || !b.weight) {  // what has none comes first
+    return (a.weight ? 1 : 0) - (b.weight ? 1 : 0);
+  }
+  return a.weight->compare(*b.weight);
+}
+
+int compare(const Sorting& sorting, const Weighed& a, const Weighed& b) {
+  if (sorting.alpha) {
+    return compare_texts(sorting, a.item, b.item);
+  }
+  if (a.score != b.score) {
+    return a.score > b.score ? 1 : -1;
+  }
+  return a.item.element.compare(b.item.element);
+}
+
+// False: something is no number.
+bool weigh(const Sorting& sorting, std::vector<Weighed>& items) {
+  for (Weighed& weighed : items) {
+    const SortItem& item = weighed.item;
+    if (sorting.by && !item.weight) {
+      continue;
+    }
+    const auto score = parse_weight(sorting.by ? *item.weight : item.element);
+    if (!score) {
+      return false;
+    }
+    weighed.score = *score;
+  }
+  return true;
+}
+
+std::vector<std::string> cut(const Sorting& sorting, std::vector<Weighed> items) {
+  const auto size = static_cast<std::int64_t>(items.size());
+  const std::int64_t first = std::clamp<std::int64_t>(sorting.first, 0, size);
+  const std::int64_t count =
+      sorting.count < 0 ? size - first : std::min(sorting.count, size - first);
+  std::vector<std::string> elements;
+  for (std::int64_t i = first; i < first + count; ++i) {
+    elements.push_back(std::move(items[static_cast<std::size_t>(i)].item.element));
+  }
+  return elements;
+}
+
+}  // namespace
+
+std::string read_sorting(Arguments words, bool may_look_at_others, Sorting& sorting) {
+  const bool may_store = !equals_ignoring_case(words[0], "sort_ro");
+  for (std::size_t i = 2; i < words.size(); ++i) {
+    const std::size_t left = words.size() - i - 1;
+    const auto is = [word = words[i]](std::string_view option) {
+      return equals_ignoring_case(word, option);
+    };
+    if (is("asc") || is("desc")) {
+      sorting.descending = is("desc");
+    } else if (is("alpha")) {
+      sorting.alpha = true;
+    } else if (is("limit") && left >= 2) {
+      const auto first = codec::parse_resp_integer(words[i + 1]);
+      const auto count = codec::parse_resp_integer(words[i + 2]);
+      if (!first || !count) {
+        return std::string(text::kNotInteger);
+      }
+      sorting.first = *first;
+      sorting.count = *count;
+      i += 2;
+    } else if (may_store && is("store") && left >= 1) {
+      sorting.destination = words[++i];
+    } else if (is("by") && left >= 1) {
+      const base::ByteView pattern = words[++i];
+      const bool has_place = pattern.find('*') != base::ByteView::npos;
+      if (has_place && !may_look_at_others) {
+        return "ERR BY" + std::string(kNoOtherKeys);
+      }
+      sorting.by = has_place ? std::optional(pattern) : std::nullopt;
+      sorting.keeps = sorting.keeps || !has_place;
+    } else if (is("get") && left >= 1) {
+      if (!may_look_at_others) {
+        return "ERR GET" + std::string(kNoOtherKeys);
+      }
+      sorting.gets.push_back(words[++i]);
+    } else {
+      return std::string(text::kSyntax);
+    }
+  }
+  return {};
+}
+
+bool sort_has_joined_steps(Arguments words, bool /*in_transaction*/) {
+  Sorting sorting;
+  return read_sorting(words, true, sorting).empty() && !sorting.is_plain();
+}
+
+std::string encode_sorting(const Sorting& sorting) {
+  std::string encoded;
+  base::Writer out(encoded);
+  out.u8(static_cast<std::uint8_t>((sorting.descending ? kDescending : 0) |
+                                   (sorting.alpha ? kAlpha : 0) | (sorting.keeps ? kKeeps : 0)));
+  out.i64(sorting.first);
+  out.i64(sorting.count);
+  return encoded;
+}
+
+bool decode_sorting(base::ByteView encoded, Sorting& sorting) {
+  base::Reader in(encoded);
+  const std::uint8_t flags = in.u8();
+  sorting.descending = (flags & kDescending) != 0;
+  sorting.alpha = (flags & kAlpha) != 0;
+  sorting.keeps = (flags & kKeeps) != 0;
+  sorting.first = in.i64();
+  sorting.count = in.i64();
+  return in.finished();
+}
+
+codec::Operation read_to_sort(std::size_t read, model::KeyspaceId keyspace, base::ByteView key) {
+  codec::Operation operation{
+      .code = OpCode::list_range, .keyspace = keyspace, .number2 = -1, .key = key};
+  if (read == 1) {
+    operation.code = OpCode::sorted_range;
+    operation.flags = codec::kElementNames;
+  } else if (read == 2) {
+    operation.code = OpCode::element_all;
+    operation.flags = codec::flags_for(codec::DataType::set, codec::kElementNames);
+    operation.number2 = 0;
+  }
+  return operation;
+}
+
+bool read_elements(codec::ResultReader& results, SortSource& source) {
+  ResultValue value;
+  ResultValue element;
+  std::size_t of_other_type = 0;
+  for (std::size_t read = 0; read < kSortReads; ++read) {
+    const auto more = results.next(value);
+    if (!more.has_value() || !*more) {
+      return false;
+    }
+    if (value.kind == ValueKind::failure) {
+      const auto failure = static_cast<codec::Failure>(value.integer);
+      of_other_type += failure == codec::Failure::wrong_type ? 1 : 0;
+      if (failure != codec::Failure::wrong_type || of_other_type == kSortReads) {
+        source.failure = failure;
+      }
+      continue;
+    }
+    if (value.kind != ValueKind::array) {
+      return false;
+    }
+    source.is_set = read + 1 == kSortReads;
+    if (static_cast<std::uint64_t>(value.integer) > kComputedElementsMax) {
+      source.failure = codec::Failure::too_many_elements;
+    }
+    for (std::int64_t i = 0; i < value.integer; ++i) {
+      const auto next = results.next(element);
+      if (!next.has_value() || !*next || element.kind != ValueKind::bytes) {
+        return false;
+      }
+      source.items.push_back({.element = std::string(element.bytes)});
+    }
+  }
+  return true;
+}
+
+std::optional<std::vector<std::string>> sort_elements(const Sorting& sorting, SortSource source) {
+  Sorting order = sorting;
+  if (sorting.keeps && source.is_set) {
+    order.keeps = false;
+    order.alpha = true;
+    order.by.reset();
+  }
+  std::vector<Weighed> items;
+  items.reserve(source.items.size());
+  for (SortItem& item : source.items) {
+    items.push_back({.item = std::move(item), .rank = items.size()});
+  }
+  if (order.keeps) {
+    if (order.descending) {
+      std::ranges::reverse(items);
+    }
+    return cut(order, std::move(items));
+  }
+  if (!order.alpha && !weigh(order, items)) {
+    return std::nullopt;
+  }
+  std::ranges::sort(items, [&order](const Weighed& a, const Weighed& b) {
+    const int difference = order.descending ? compare(order, b, a) : compare(order, a, b);
+    return difference != 0 ? difference < 0 : a.rank < b.rank;
+  });
+  return cut(order, std::move(items));
+}
+
+std::optional<SortLookup> find_by_pattern(base::ByteView pattern, base::ByteView element) {
+  constexpr base::ByteView kArrow = "->";
+  const std::size_t place = pattern.find('*');
+  if (place == base::ByteView::npos) {
+    return std::nullopt;
+  }
+  SortLookup lookup;
+  const std::size_t arrow = pattern.find(kArrow, place + 1);
+  if (arrow != base::ByteView::npos && arrow + kArrow.size() < pattern.size()) {
+    lookup.field = pattern.substr(arrow + kArrow.size());
+    pattern = pattern.substr(0, arrow);
+  }
+  lookup.key.append(pattern.substr(0, place)).append(element).append(pattern.substr(place + 1));
+  return lookup;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,90 @@
+// XREAD and XREADGROUP, as they are without waiting.
+#include "codec/types/collection.h"
+#include "codec/types/stream.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+#include "gateway/resp/types/stream/stream_arguments.h"
+
+#include <string>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::OpCode;
+using codec::StreamMark;
+
+// From where on a stream is read. What is wrong with the word is said when its stream's turn comes.
+std::string mark_of(base::ByteView word, bool of_group) {
+  if (word == "$") {
+    return of_group ? codec::make_mark(
+                          StreamMark::refusal,
+                          "ERR The $ ID is meaningless in the context of XREADGROUP: you want to "
+                          "read the history of this consumer by specifying a proper ID, or use the "
+                          "> ID to get new messages. The $ ID would just return an empty result "
+                          "set.")
+                    : codec::make_mark(StreamMark::newest);
+  }
+  if (word == ">") {
+    return of_group ? codec::make_mark(StreamMark::group)
+                    : codec::make_mark(StreamMark::refusal,
+                                       "ERR The > ID can be specified only when calling XREADGROUP "
+                                       "using the GROUP <group> <consumer> option.");
+  }
+  const auto id = parse_stream_id(word);
+  if (!id) {
+    return codec::make_mark(StreamMark::refusal, kBadStreamId);
+  }
+  return of_group && *id == codec::kStreamIdMax
+             ? codec::make_mark(StreamMark::group)  // as Redis takes it
+             : codec::make_mark(StreamMark::behind, codec::encode_stream_id(*id));
+}
+
+bool encode(const EncodeContext& context, Arguments words, bool peeks, Plan& plan) {
+  const auto reading = parse_stream_reading(context.command, words, plan);
+  if (!reading) {
+    return false;
+  }
+  const bool of_group = reading->group.has_value();
+  if (of_group &&
+      (reading->group->size() > kElementNameMax || reading->consumer.size() > kElementNameMax)) {
+    return plan.fail(text::kNameTooLong);
+  }
+  std::string marks;
+  if (of_group) {
+    codec::append_item(marks, *reading->group);
+    codec::append_item(marks, reading->consumer);
+  }
+  std::string others;
+  for (std::size_t i = 0; i < reading->keys; ++i) {
+    const std::size_t at = reading->first_key + i;
+    const std::string mark = mark_of(words[at + reading->keys], of_group);
+    peeks = peeks || (of_group && mark.front() == static_cast<char>(StreamMark::refusal));
+    codec::append_item(marks, mark);
+    if (i > 0) {
+      codec::append_item(others, words[at]);
+    }
+  }
+  const OpCode read = of_group ? OpCode::stream_read_group : OpCode::stream_read;
+  plan.add({.code = peeks ? OpCode::stream_peek : read,
+            .keyspace = context.keyspace,
+            .flags = (reading->no_pending ? codec::kStreamNoPending : 0) |
+                     (of_group && peeks ? codec::kStreamOfGroup : 0),
+            .number = reading->count,
+            .key = words[reading->first_key],
+            .key2 = marks,
+            .value = others});
+  plan.render_as(Render::stream_read);
+  return true;
+}
+
+}  // namespace
+
+bool encode_xread(const EncodeContext& context, Arguments words, Plan& plan) {
+  return encode(context, words, false, plan);
+}
+
+bool encode_stream_peek(const EncodeContext& context, Arguments words, Plan& plan) {
+  return encode(context, words, true, plan);
+}
+
+}  // namespace ostraka::gateway::resp

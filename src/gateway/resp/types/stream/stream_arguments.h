@@ -1,0 +1,45 @@
+// Words of commands on streams: ids, and what XREAD and XREADGROUP are asked for.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "base/bytes.h"
+#include "base/time.h"
+#include "codec/types/stream.h"
+#include "gateway/resp/command_table.h"
+#include "gateway/resp/command/plan.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+namespace ostraka::gateway::resp {
+
+inline constexpr std::string_view kBadStreamId =
+    "ERR Invalid stream ID specified as stream command argument";
+
+// "ms" or "ms-number". What Redis' strtoull() takes is taken: leading zeros, '+', and spaces.
+[[nodiscard]] std::optional<codec::StreamId> parse_stream_id(base::ByteView word,
+                                                             std::uint64_t missing_number = 0);
+// The end of an interval: "-" and "+" too, and "(" in front of an id that is not part of it.
+enum class IntervalEnd : std::uint8_t { first, last };
+[[nodiscard]] std::optional<codec::StreamId> parse_interval_end(base::ByteView word,
+                                                                IntervalEnd end, Plan& plan);
+
+struct StreamReading {
+  std::int64_t count = 0;               // 0: not said
+  std::optional<base::Duration> block;  // zero: for ever
+  std::optional<base::ByteView> group;
+  base::ByteView consumer;
+  bool no_pending = false;
+  std::size_t first_key = 0;
+  std::size_t keys = 0;  // each with an id, which stand behind all of them
+};
+// Nothing: the plan has the error.
+[[nodiscard]] std::optional<StreamReading> parse_stream_reading(CommandId id, Arguments words,
+                                                                Plan& plan);
+// Whether BLOCK is among the options.
+[[nodiscard]] bool may_wait_for_streams(Arguments words);
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,229 @@
+// LCS: the longest common subsequence of two strings. The state machine gives both; what they have
+// in common is found here.
+#include "codec/resp/resp_number.h"
+#include "gateway/resp/command/encoders.h"
+#include "gateway/resp/command/errors.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ostraka::gateway::resp {
+namespace {
+
+using codec::OpCode;
+using codec::ResultReader;
+using codec::ResultValue;
+using codec::ValueKind;
+
+struct Wanted {
+  bool length = false;
+  bool matches = false;
+  bool match_lengths = false;
+  std::int64_t match_length_min = 0;
+  std::uint64_t table_bytes_max = 0;
+  std::string error = {};  // that Redis tells when both keys are strings
+};
+
+constexpr std::uint8_t kLength = 1;
+constexpr std::uint8_t kMatches = 2;
+constexpr std::uint8_t kMatchLengths = 4;
+
+std::string encode(const Wanted& wanted) {
+  std::string encoded;
+  base::Writer out(encoded);
+  out.u8(static_cast<std::uint8_t>((wanted.length ? kLength : 0) | (wanted.matches ? kMatches : 0) |
+                                   (wanted.match_lengths ? kMatchLengths : 0)));
+  out.i64(wanted.match_length_min);
+  out.u64(wanted.table_bytes_max);
+  out.bytes(wanted.error);
+  return encoded;
+}
+
+bool decode(base::ByteView encoded, Wanted& wanted) {
+  base::Reader in(encoded);
+  const std::uint8_t flags = in.u8();
+  wanted.length = (flags & kLength) != 0;
+  wanted.matches = (flags & kMatches) != 0;
+  wanted.match_lengths = (flags & kMatchLengths) != 0;
+  wanted.match_length_min = in.i64();
+  wanted.table_bytes_max = in.u64();
+  wanted.error = in.bytes();
+  return in.finished();
+}
+
+void read_lcs_options(Arguments words, Wanted& wanted) {
+  for (std::size_t i = 0; i < words.size(); ++i) {
+    if (equals_ignoring_case(words[i], "idx")) {
+      wanted.matches = true;
+    } else if (equals_ignoring_case(words[i], "len")) {
+      wanted.length = true;
+    } else if (equals_ignoring_case(words[i], "withmatchlen")) {
+      wanted.match_lengths = true;
+    } else if (equals_ignoring_case(words[i], "minmatchlen") && i + 1 < words.size()) {
+      const auto number = codec::parse_resp_integer(words[++i]);
+      if (!number) {
+        wanted.error = text::kNotInteger;
+        return;
+      }
+      wanted.match_length_min = std::max<std::int64_t>(*number, 0);
+    } else {
+      wanted.error = text::kSyntax;
+      return;
+    }
+  }
+  if (wanted.length && wanted.matches) {
+    wanted.error = "ERR If you want both the length and indexes, please just use IDX.";
+  }
+}
+
+// How much the beginnings of both strings have in common, for all of their lengths.
+class Table {
+ public:
+  Table(base::ByteView a, base::ByteView b)
+      : width_(b.size() + 1), lengths_((a.size() + 1) * width_) {
+    for (std::size_t i = 1; i <= a.size(); ++i) {
+      for (std::size_t j = 1; j <= b.size(); ++j) {
+        lengths_[i * width_ + j] =
+            a[i - 1] == b[j - 1] ? at(i - 1, j - 1) + 1 : std::max(at(i - 1, j), at(i, j - 1));
+      }
+    }
+  }
+  [[nodiscard]] std::uint32_t at(std::size_t i, std::size_t j) const {
+    return lengths_[i * width_ + j];
+  }
+  [[nodiscard]] std::uint32_t total() const { return lengths_.back(); }
+
+ private:
+  std::size_t width_;
+  std::vector<std::uint32_t> lengths_;
+};
+
+// Bytes that follow each other in both strings.
+struct Match {
+  std::size_t a = 0;
+  std::size_t b = 0;
+  std::size_t length = 0;
+};
+
+struct Common {
+  std::string text;
+  std::vector<Match> matches;  // the last one first
+};
+
+// Goes back from both ends. As in Redis, a byte that ends a match by not standing in front of it is
+// in no match itself.
+Common find_common(base::ByteView a, base::ByteView b, const Table& table) {
+  Common common;
+  std::optional<Match> match;
+  std::size_t i = a.size();
+  std::size_t j = b.size();
+  while (i > 0 && j > 0) {
+    bool ends = false;
+    if (a[i - 1] == b[j - 1]) {
+      --i;
+      --j;
+      common.text.push_back(a[i]);
+      if (!match) {
+        match = Match{.a = i, .b = j, .length = 1};
+      } else if (match->a == i + 1 && match->b == j + 1) {
+        *match = {.a = i, .b = j, .length = match->length + 1};
+      } else {
+        ends = true;
+      }
+      ends = ends || match->a == 0 || match->b == 0;
+    } else {
+      std::size_t& longer = table.at(i - 1, j) > table.at(i, j - 1) ? i : j;
+      --longer;
+      ends = match.has_value();
+    }
+    if (ends) {
+      common.matches.push_back(*match);
+      match.reset();
+    }
+  }
+  std::ranges::reverse(common.text);
+  return common;
+}
+
+void write_span(std::size_t first, std::size_t length, codec::RespWriter& reply) {
+  reply.array(2);
+  reply.integer(static_cast<std::int64_t>(first));
+  reply.integer(static_cast<std::int64_t>(first + length - 1));
+}
+
+void write_matches(const Wanted& wanted, std::vector<Match> matches, std::uint32_t total,
+                   codec::RespWriter& reply) {
+  std::erase_if(matches, [&wanted](const Match& match) {
+    return match.length < static_cast<std::uint64_t>(wanted.match_length_min);
+  });
+  reply.map(2);
+  reply.bulk("matches");
+  reply.array(matches.size());
+  for (const Match& match : matches) {
+    reply.array(wanted.match_lengths ? 3 : 2);
+    write_span(match.a, match.length, reply);
+    write_span(match.b, match.length, reply);
+    if (wanted.match_lengths) {
+      reply.integer(static_cast<std::int64_t>(match.length));
+    }
+  }
+  reply.bulk("len");
+  reply.integer(total);
+}
+
+}  // namespace
+
+bool encode_lcs(const EncodeContext& context, Arguments words, Plan& plan) {
+  Wanted wanted{.table_bytes_max = context.value_bytes_max};
+  read_lcs_options(words.subspan(3), wanted);
+  plan.add_note(context.keyspace, words[1], Note::common_text, encode(wanted));
+  for (const base::ByteView key : words.subspan(1, 2)) {
+    plan.add({.code = OpCode::get, .keyspace = context.keyspace, .key = key});
+  }
+  return true;
+}
+
+bool render_lcs(base::ByteView details, ResultReader& results, codec::RespWriter& reply) {
+  ResultValue a;
+  ResultValue b;
+  Wanted wanted;
+  for (ResultValue* const value : {&a, &b}) {
+    const auto more = results.next(*value);
+    if (!more.has_value() || !*more) {
+      return false;
+    }
+  }
+  if (!decode(details, wanted)) {
+    return false;
+  }
+  if (a.kind == ValueKind::failure || b.kind == ValueKind::failure) {
+    wanted.error = "ERR The specified keys must contain string values";
+  } else if (wanted.error.empty() && (a.bytes.size() + 1) * (b.bytes.size() + 1) >
+                                         wanted.table_bytes_max / sizeof(std::uint32_t)) {
+    wanted.error = "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len";
+  }
+  if (!wanted.error.empty()) {
+    reply.error(wanted.error);
+    return true;
+  }
+  const Table table(a.bytes, b.bytes);
+  if (wanted.length) {
+    reply.integer(table.total());
+    return true;
+  }
+  Common common = find_common(a.bytes, b.bytes, table);
+  if (wanted.matches) {
+    write_matches(wanted, std::move(common.matches), table.total(), reply);
+  } else {
+    reply.bulk(common.text);
+  }
+  return true;
+}
+
+}  // namespace ostraka::gateway::resp

@@ -1,0 +1,442 @@
+#include "kv/apply/applier.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/log/configuration.h"
+#include "codec/cluster/directory.h"
+#include "codec/command/result_value.h"
+#include "kv/state/checksum_scan.h"
+#include "kv/reshard/merge.h"
+#include "kv/reshard/split.h"
+#include "kv/state/state_hash.h"
+#include "model/replication_descriptor.h"
+
+#include <algorithm>
+#include <memory>
+#include <tuple>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Memory that stays with the applier between batches.
+constexpr std::size_t kArenaKept = std::size_t{4} << 20;
+
+}  // namespace
+
+base::Status Applier::apply(std::span<const port::LogEntry> entries, ApplyListener& listener) {
+  OSTRAKA_TRY(state_.buffer.check_epoch());
+  if (!state_.buffer.is_writing()) {
+    OSTRAKA_TRY(state_.buffer.settle());
+  }
+  OSTRAKA_TRY(make_room());  // nothing new while the engine does not take what waits
+  for (const port::LogEntry& entry : entries) {
+    OSTRAKA_TRY(apply_one(entry, listener));
+    if (state_.buffer.is_write_due()) {
+      deliver(listener);
+      OSTRAKA_TRY(make_room());
+    }
+  }
+  deliver(listener);
+  return {};
+}
+
+// The reactor waits for the engine when as much again has come meanwhile.
+base::Status Applier::make_room() {
+  const std::size_t limit = state_.options.write_behind_bytes;
+  if (!state_.buffer.is_write_due()) {
+    return {};
+  }
+  if (limit == 0) {
+    return state_.write();
+  }
+  if (state_.buffer.is_writing() && state_.buffer.waiting_bytes() <= 2 * limit) {
+    return {};
+  }
+  OSTRAKA_TRY(state_.buffer.settle());
+  state_.begin_write();
+  return state_.buffer.is_writing() ? base::Status() : state_.buffer.settle();
+}
+
+base::Status Applier::apply_one(const port::LogEntry& entry, ApplyListener& listener) {
+  OSTRAKA_ASSERT(entry.meta.index == state_.meta.applied.index.next(),
+                 "entries come in index order");
+  switch (entry.meta.kind) {
+    case protocol::EntryKind::noop:
+      break;
+    case protocol::EntryKind::configuration:
+      OSTRAKA_TRY(apply_configuration(entry));
+      break;
+    case protocol::EntryKind::data:
+      return apply_data(entry, listener);
+  }
+  note_applied(entry);
+  return {};
+}
+
+void Applier::note_applied(const port::LogEntry& entry) {
+  state_.meta.applied.index = entry.meta.index;
+  state_.meta.applied.term = entry.meta.term;
+}
+
+base::Status Applier::apply_configuration(const port::LogEntry& entry) {
+  OSTRAKA_ASSIGN(auto decoded, codec::decode_configuration(entry.payload.view()));
+  state_.set_configuration(std::make_shared<const model::Configuration>(std::move(decoded)),
+                           entry.meta.index, entry.payload.view());
+  return {};
+}
+
+base::Status Applier::apply_data(const port::LogEntry& entry, ApplyListener& listener) {
+  codec::EntryReader reader(entry.payload.view());
+  const base::Result<codec::EntryHeader> decoded = reader.header();
+  const bool skips = planted(base::PlantedBug::kv_skip_unknown_entries) ||
+                     planted(base::PlantedBug::sim_next_version);
+  if (skips && !decoded.has_value() && decoded.error().code == base::ErrorCode::format_unknown) {
+    note_applied(entry);
+    return {};
+  }
+  OSTRAKA_ASSIGN(const codec::EntryHeader header, decoded);
+  const auto session = sessions_.all().find(header.session);
+  if (session != sessions_.all().end() && header.first_serial.value() <= session->second.last) {
+    // Stored replies are read from the engine.
+    deliver(listener);
+    OSTRAKA_TRY(state_.write());
+  }
+  if (header.type == codec::EntryType::merge_shards) {
+    OSTRAKA_TRY(prepare_merge(reader, listener));
+  }
+  if (state_.past.is_kept() && state_.claims.seal().has_value() &&
+      header.type == codec::EntryType::commands) [[unlikely]] {
+    OSTRAKA_TRY(prepare_flush(reader, entry.meta.index, listener));
+  }
+  state_.meta.applied.log_time = std::max(state_.meta.applied.log_time, header.log_time);
+  state_.begin_moment();
+  sessions_.expire();
+  state_.begin_entry();
+  switch (header.type) {
+    case codec::EntryType::commands:
+      OSTRAKA_TRY(apply_commands(header, reader, entry.meta.index));
+      OSTRAKA_TRY(state_.buffer.former.status());
+      break;
+    case codec::EntryType::register_session:
+      if (!header.session.is_none()) {
+        sessions_.add(header.session);
+        reply_.clear();
+        codec::ResultWriter(reply_).ok();
+        arena_.append(reply_);
+        tell_reply(header.session, header.first_serial);
+      }
+      break;
+    case codec::EntryType::raise_cluster_version:
+      OSTRAKA_TRY(raise_cluster_version(reader));
+      break;
+    case codec::EntryType::define_shard:
+      OSTRAKA_TRY(define_shard(reader));
+      break;
+    case codec::EntryType::split_shard:
+      OSTRAKA_TRY(split_shard(reader, entry.meta.index, listener));
+      break;
+    case codec::EntryType::merge_shards:
+      OSTRAKA_TRY(merge_shards(reader, entry.meta.index, listener));
+      break;
+    case codec::EntryType::advance_time:
+    case codec::EntryType::state_hash:
+    case codec::EntryType::consistency_check:
+      break;
+  }
+  note_applied(entry);
+  if (header.type == codec::EntryType::define_shard) [[unlikely]] {
+    store_bounds(listener);
+  }
+  if (header.type == codec::EntryType::consistency_check) [[unlikely]] {
+    return begin_check(reader, entry.meta.index);
+  }
+  return header.type == codec::EntryType::state_hash ? tell_hash(entry.meta.index, listener)
+                                                     : base::Status();
+}
+
+base::Status Applier::raise_cluster_version(codec::EntryReader& reader) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  base::Reader in(body);
+  const std::uint64_t version = in.varint();
+  if (!present || !in.finished()) {
+    return base::fail(base::ErrorCode::malformed, "log entry: cluster version");
+  }
+  const base::Status known = state_.meta.check_version_known(version);
+  if (!known.has_value() && planted(base::PlantedBug::kv_skip_unknown_entries)) {
+    return {};
+  }
+  OSTRAKA_TRY(known);
+  // Two leaders may have proposed it.
+  state_.meta.applied.cluster_version =
+      std::max(state_.meta.applied.cluster_version,
+               model::ClusterVersion(static_cast<model::ClusterVersion::rep>(version)));
+  return {};
+}
+
+base::Status Applier::define_shard(codec::EntryReader& reader) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  OSTRAKA_ASSIGN(model::ShardBounds bounds, codec::decode_bounds(present ? body : ""));
+  // What is not cut belongs to the home shard, whose keys are in the same engine.
+  if (!state_.options.learns_bounds || !model::is_partitioned(bounds.keyspace) ||
+      (!bounds.upper.empty() && bounds.lower >= bounds.upper)) {
+    return base::fail(base::ErrorCode::malformed, "log entry: bounds that the shard cannot have");
+  }
+  // Once: other bounds would show keys of another shard, or hide some of this one.
+  if (!state_.meta.extent.bounds().has_value()) {
+    state_.set_bounds(std::move(bounds));
+    // Only clusters of this version have such shards; nobody tells the new one.
+    state_.meta.applied.cluster_version =
+        std::max(state_.meta.applied.cluster_version, model::ClusterVersion(2));
+  }
+  return {};
+}
+
+// A failed apply reloads the state from the engine. Without its bounds there, the replica would not
+// be seen by a neighbour's snapshot that covers its keys, and would replay its log over them.
+void Applier::store_bounds(ApplyListener& listener) {
+  deliver(listener);
+  std::ignore = state_.write();  // an engine that refuses now gets the bounds with the next write
+}
+
+base::Status Applier::split_shard(codec::EntryReader& reader, model::LogIndex index,
+                                  ApplyListener& listener) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  OSTRAKA_ASSIGN(const codec::ShardSplit split, codec::decode_split(present ? body : ""));
+  if (kv::split_shard(state_, split, index)) {
+    deliver(listener);  // in the order of the log
+    listener.on_split(split.child);
+  }
+  return {};
+}
+
+base::Status Applier::prepare_merge(codec::EntryReader reader, ApplyListener& listener) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  OSTRAKA_ASSIGN(const codec::ShardMerge merge, codec::decode_merge(present ? body : ""));
+  if (merge.step != codec::MergeStep::absorb || !is_due(state_, merge)) {
+    return {};
+  }
+  deliver(listener);  // in the order of the log
+  OSTRAKA_TRY(state_.write());
+  return listener.prepare_absorb(merge.other, merge.frozen_at);
+}
+
+base::Status Applier::prepare_flush(const codec::EntryReader& reader, model::LogIndex index,
+                                    ApplyListener& listener) {
+  deliver(listener);
+  for (;;) {
+    OSTRAKA_ASSIGN(const bool is_done, kept_flush_.step(reader, index));
+    if (is_done) {
+      return {};
+    }
+    if (listener.lets_pause()) {
+      return base::fail(base::ErrorCode::busy, "the keys of a flush are being kept");
+    }
+  }
+}
+
+base::Status Applier::merge_shards(codec::EntryReader& reader, model::LogIndex index,
+                                   ApplyListener& listener) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  OSTRAKA_ASSIGN(const codec::ShardMerge merge, codec::decode_merge(present ? body : ""));
+  if (!is_due(state_, merge)) {
+    return {};
+  }
+  OSTRAKA_TRY(kv::merge_shards(state_, merge, index));
+  if (merge.step == codec::MergeStep::absorb) {
+    listener.on_absorbed(merge.other);
+  }
+  return {};
+}
+
+base::Status Applier::tell_hash(model::LogIndex index, ApplyListener& listener) {
+  const base::Status written = state_.write();
+  if (!written.has_value()) {
+    // This replica has nothing to compare while its engine stalls.
+    return written.error().code == base::ErrorCode::busy ? base::Status() : written;
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t hash, hash_state(state_, sessions_));
+  listener.on_state_hash(index, hash);
+  return {};
+}
+
+base::Status Applier::begin_check(codec::EntryReader& reader, model::LogIndex index) {
+  base::ByteView body;
+  OSTRAKA_ASSIGN(const bool present, reader.next(body));
+  base::Reader in(body);
+  const std::uint64_t check = in.varint();
+  if (!present || !in.finished()) {
+    return base::fail(base::ErrorCode::malformed, "log entry: consistency check");
+  }
+  ChecksumListener* const listener = state_.options.checksums;
+  if (listener == nullptr) {
+    return {};
+  }
+  const base::Status written = state_.write();
+  if (written.has_value()) {
+    listener->on_check_entry(state_.shard, index, check, begin_checksum(state_, sessions_));
+  } else if (written.error().code == base::ErrorCode::busy) {
+    // A stalled engine costs this replica the check; it must not hold up the log.
+    listener->on_check_entry(state_.shard, index, check, std::unexpected(written.error()));
+  } else {
+    return written;
+  }
+  return {};
+}
+
+base::Status Applier::apply_commands(const codec::EntryHeader& header, codec::EntryReader& reader,
+                                     model::LogIndex index) {
+  if (!header.session.is_none()) {
+    SessionHead* head = sessions_.find(header.session, header.first_serial.value());
+    if (head == nullptr && state_.options.bridges_gaps) {
+      sessions_.add(header.session);
+      head = sessions_.find(header.session, header.first_serial.value());
+    }
+    if (head == nullptr) {
+      tell_all(header, base::ErrorCode::session_expired);
+      return {};
+    }
+    return apply_in_session(header, *head, reader, index);
+  }
+  base::ByteView command;
+  for (std::uint64_t i = 0;; ++i) {
+    OSTRAKA_ASSIGN(const bool more, reader.next(command));
+    if (!more) {
+      return {};
+    }
+    OSTRAKA_TRY(execute(command, index));
+    arena_.append(reply_);
+    tell_reply(header.session, header.first_serial + i);
+  }
+}
+
+base::Status Applier::apply_in_session(const codec::EntryHeader& header, SessionHead& head,
+                                       codec::EntryReader& reader, model::LogIndex index) {
+  // What its owner has had answers for and is not here was lost in a takeover, and never comes.
+  if (header.first_serial.value() > head.last + 1 &&
+      (state_.options.bridges_gaps || (model::descriptor_of(state_.shard).may_acknowledge_early &&
+                                       header.first_serial <= header.acknowledged.next()))) {
+    head.last = header.first_serial.value() - 1;
+    head.floor = head.last;  // no replies are known there
+  }
+  const bool gap = header.first_serial.value() > head.last + 1;
+  if (gap) {
+    tell_all(header, base::ErrorCode::sequence_gap);
+  }
+  const bool forgets = planted(base::PlantedBug::kv_done_again_behind_split) &&
+                       state_.meta.extent.bounds().has_value() &&
+                       state_.meta.extent.bounds()->epoch > model::Epoch(1);
+  // Replies that are told again come first in the arena: the record is one piece.
+  base::ByteView command;
+  bool open = false;
+  for (std::uint64_t i = 0; !gap; ++i) {
+    OSTRAKA_ASSIGN(const bool more, reader.next(command));
+    if (!more) {
+      break;
+    }
+    const model::Serial serial = header.first_serial + i;
+    if (serial.value() <= head.last && forgets) {
+      OSTRAKA_TRY(execute(command, index));
+      arena_.append(reply_);
+      tell_reply(header.session, serial);
+      continue;
+    }
+    if (serial.value() <= head.last) {
+      OSTRAKA_TRY(tell_again(header, head, serial));
+      continue;
+    }
+    if (!open) {
+      sessions_.open_record(arena_);
+      open = true;
+    }
+    OSTRAKA_TRY(execute(command, index));
+    sessions_.add_reply(arena_, reply_);
+    head.last = serial.value();
+    tell_reply(header.session, serial);
+  }
+  if (!open) {
+    sessions_.open_record(arena_);
+  }
+  sessions_.close_record(header.session, head, header.acknowledged.value(), arena_);
+  return {};
+}
+
+base::Status Applier::execute(base::ByteView command, model::LogIndex index) {
+  reply_.clear();
+  OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
+  if (!understood) {
+    return {};
+  }
+  codec::ResultWriter out(reply_);
+  return steps_.execute(decoded_, index + state_.meta.merge.version_offset, out);
+}
+
+base::Status Applier::tell_again(const codec::EntryHeader& header, const SessionHead& head,
+                                 model::Serial serial) {
+  OSTRAKA_ASSIGN(const bool known,
+                 sessions_.stored_reply(header.session, head, serial.value(), reply_));
+  if (!known) {
+    told_.push_back(
+        {.session = header.session, .serial = serial, .error = base::ErrorCode::unknown_outcome});
+    return {};
+  }
+  arena_.append(reply_);
+  tell_reply(header.session, serial);
+  return {};
+}
+
+void Applier::tell_all(const codec::EntryHeader& header, base::ErrorCode error) {
+  for (std::uint64_t i = 0; i < header.command_count; ++i) {
+    told_.push_back({.session = header.session, .serial = header.first_serial + i, .error = error});
+  }
+}
+
+void Applier::tell_reply(model::SessionId session, model::Serial serial) {
+  Told told{.session = session, .serial = serial, .error = {}};
+  if (reply_.empty()) {
+    told.error = base::ErrorCode::malformed;
+  }
+  told.offset = arena_.size() - reply_.size();
+  told.size = reply_.size();
+  told_.push_back(told);
+}
+
+void Applier::deliver(ApplyListener& listener) {
+  for (const Told& told : told_) {
+    if (told.error.has_value()) {
+      listener.on_result(told.session, told.serial, base::fail(*told.error));
+    } else {
+      listener.on_result(told.session, told.serial,
+                         base::ByteView(arena_).substr(told.offset, told.size));
+    }
+  }
+  drop();
+  if (state_.awaited.has_written()) {
+    listener.on_awaited(state_.awaited.take_written());
+  }
+  if (state_.claims.take_news()) {
+    listener.on_awaited({kAwaitedByTransactions});
+  }
+  if (state_.changes.has_any()) {
+    state_.changes.tell();
+  }
+}
+
+void Applier::drop() {
+  told_.clear();
+  arena_.clear();
+  if (arena_.capacity() > kArenaKept) {
+    arena_.shrink_to_fit();
+  }
+  if (reply_.capacity() > kArenaKept) {
+    reply_.clear();
+    reply_.shrink_to_fit();
+  }
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,75 @@
+#include "kv/apply/dry_run_layer.h"
+
+#include "codec/command/result_value.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+
+TrialLayer::TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions,
+                       const std::uint64_t& loads, base::WallTime log_time)
+    : state_(state),
+      steps_(steps),
+      sessions_(sessions),
+      loads_now_(loads),
+      loads_(loads),
+      applied_(state.meta.applied.index),
+      index_(state.meta.applied.index),
+      overlay_(state),
+      refusals_(state.claims.refusals),
+      log_time_(std::max(state.meta.applied.log_time, log_time)) {}
+
+std::optional<model::Serial> TrialLayer::begin_entry(model::SessionId session, model::Serial first,
+                                                     std::uint32_t count) {
+  index_ = index_.next();
+  {
+    const Overlay::Turn turn(overlay_, log_time_);
+    state_.begin_entry();
+  }
+  auto tried = tried_.find(session);
+  if (tried == tried_.end()) {
+    const auto last = sessions_.last_serial(session, log_time_);
+    if (!last.has_value()) {
+      return std::nullopt;
+    }
+    tried = tried_.emplace(session, *last).first;
+  }
+  const model::Serial last = tried->second;
+  if (first > last.next()) {
+    return std::nullopt;
+  }
+  tried->second = std::max(last, first + count - 1);
+  return last;
+}
+
+base::Status TrialLayer::execute(base::ByteView command, std::string& results) {
+  OSTRAKA_TRY(state_.buffer.check_epoch());
+  if (loads_now_ != loads_ || state_.meta.applied.index != applied_) {
+    return base::fail(base::ErrorCode::stale_epoch, "the shard's state has moved on");
+  }
+  OSTRAKA_ASSIGN(const bool understood, decode_command(command, decoded_));
+  if (!understood || codec::changes_claims(command)) {  // claims have no overlay
+    return base::fail(base::ErrorCode::malformed, "command");
+  }
+  codec::ResultWriter out(results);
+  if (empties_piece()) {
+    out.failure(codec::Failure::wrong_shard);
+    return {};
+  }
+  const Overlay::Turn turn(overlay_, log_time_);
+  std::swap(state_.claims.refusals, refusals_);
+  base::Status status = steps_.execute(decoded_, index_ + state_.meta.merge.version_offset, out);
+  std::swap(state_.claims.refusals, refusals_);
+  return status;
+}
+
+// A shard that is a piece of a keyspace forgets at once what waits for the engine. No command needs
+// that here: the keyspace is emptied by all of its shards.
+bool TrialLayer::empties_piece() const {
+  return state_.meta.extent.bounds().has_value() &&
+         std::ranges::find(decoded_, codec::OpCode::flush_keyspace, &codec::Operation::code) !=
+             decoded_.end();
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,46 @@
+// A trial: commands are executed in an overlay, as the next entries would be.
+//
+// Threads: the shard's reactor.
+#pragma once
+
+#include "kv/apply/overlay.h"
+#include "kv/apply/sessions.h"
+#include "kv/state/shard_state.h"
+#include "kv/txn/steps.h"
+#include "kv/trial.h"
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+class TrialLayer final : public Trial {
+ public:
+  // `loads` counts how often the state was loaded.
+  TrialLayer(ShardState& state, Steps& steps, const Sessions& sessions, const std::uint64_t& loads,
+             base::WallTime log_time);
+
+  [[nodiscard]] std::optional<model::Serial> begin_entry(model::SessionId session,
+                                                         model::Serial first,
+                                                         std::uint32_t count) override;
+  [[nodiscard]] base::Status execute(base::ByteView command, std::string& results) override;
+
+ private:
+  [[nodiscard]] bool empties_piece() const;
+
+  ShardState& state_;
+  Steps& steps_;
+  const Sessions& sessions_;
+  const std::uint64_t& loads_now_;
+  const std::uint64_t loads_;
+  const model::LogIndex applied_;
+  model::LogIndex index_;
+  std::map<model::SessionId, model::Serial> tried_;  // the last serials
+  std::vector<codec::Operation> decoded_;
+  Overlay overlay_;
+  Refusals refusals_;  // exchanged with those of the state
+  const base::WallTime log_time_;
+};
+
+}  // namespace ostraka::kv

@@ -1,0 +1,245 @@
+#include "kv/apply/operations.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/types/collection.h"
+#include "codec/txn/transaction.h"
+#include "kv/reshard/migration_chunks.h"
+#include "kv/mvcc/mvcc_operations.h"
+#include "kv/mvcc/mvcc_reads.h"
+#include "kv/types/dump/value_operations.h"
+
+// Operations on collections are listed where they are.
+#pragma GCC diagnostic ignored "-Wswitch-enum"
+
+namespace ostraka::kv {
+
+using codec::Failure;
+using codec::OpCode;
+
+base::Status Operations::execute(std::span<const Operation> operations, model::LogIndex index,
+                                 Writer& out) {
+  if (!holds_all(operations)) {
+    out.failure(state_.meta.extent.refusal_of(operations));
+    return {};
+  }
+  OSTRAKA_ASSIGN(const bool passed, pass_guards(operations, out));
+  return passed ? perform_all(operations, index, out) : base::Status();
+}
+
+base::Result<bool> Operations::pass_guards(std::span<const Operation> operations, Writer& out) {
+  OSTRAKA_ASSIGN(const Operation* const guard, failing_guard(operations));
+  if (guard != nullptr) {
+    guard->code != OpCode::set_if_absent_all ? out.aborted() : out.integer(0);
+  }
+  return guard == nullptr;
+}
+
+base::Status Operations::perform_all(std::span<const Operation> operations, model::LogIndex index,
+                                     Writer& out) {
+  index_ = index;
+  state_.set_version(index);
+  if (state_.changes.is_on()) [[unlikely]] {
+    return perform_watched(operations, out);
+  }
+  for (const Operation& operation : operations) {
+    OSTRAKA_TRY(perform(operation, out));
+  }
+  return {};
+}
+
+base::Status Operations::perform_watched(std::span<const Operation> operations, Writer& out) {
+  KeyChanges& changes = state_.changes;
+  changes.begin_command(operations, index_.value(), scripts_.is_replaying());
+  // Of a key that is overwritten unseen nobody would know that it was there, or that its time was
+  // over.
+  const bool wants_ends = changes.wants(EventKind::expired) || changes.wants(EventKind::hash);
+  const bool looks =
+      changes.wants(EventKind::created) || (wants_ends && state_.expired(state_.deadline_min));
+  for (const Operation& operation : operations) {
+    const bool overwrites = operation.code == OpCode::set || operation.code == OpCode::set_for ||
+                            operation.code == OpCode::combine_bits;
+    if (looks && overwrites) {
+      OSTRAKA_TRY(keys_.edit(operation.keyspace, operation.key));
+    }
+    OSTRAKA_TRY(perform(operation, out));
+    changes.end_operation(operation);
+  }
+  return {};
+}
+
+// Nothing may have been done when the answer is wrong_shard: whoever gets it sends the command to
+// another shard.
+bool Operations::holds_all(std::span<const Operation> operations) const {
+  for (const Operation& operation : operations) {
+    if (!state_.meta.extent.holds(operation)) {
+      return planted(base::PlantedBug::kv_judges_first_only) && &operation != operations.data();
+    }
+  }
+  return true;
+}
+
+base::Result<const codec::Operation*> Operations::failing_guard(
+    std::span<const Operation> operations) {
+  for (const Operation& operation : operations) {
+    if (!codec::is_guard(operation.code)) [[likely]] {
+      continue;
+    }
+    if (operation.code == OpCode::check_element || operation.code == OpCode::check_keys) {
+      OSTRAKA_ASSIGN(const bool holds, operation.code == OpCode::check_keys
+                                           ? scans_.has_keys(operation)
+                                           : collections_.holds(operation));
+      if (!holds) {
+        return &operation;
+      }
+      continue;
+    }
+    const bool by_version = operation.code == OpCode::check_version;
+    Live live;
+    OSTRAKA_ASSIGN(const bool present, keys_.find(operation.keyspace, operation.key, live));
+    OSTRAKA_ASSIGN(const std::uint64_t version,
+                   key_operations_.version_of(operation, present, live));
+    const bool holds =
+        by_version ? version == static_cast<std::uint64_t>(operation.number) : !present;
+    if (!holds) {
+      return &operation;
+    }
+  }
+  return nullptr;
+}
+
+base::Status Operations::read(const Operation& operation, Writer& out) {
+  OSTRAKA_ASSERT(codec::is_read(operation.code), "not a read");
+  return perform(operation, out);
+}
+
+base::Status Operations::perform(const Operation& operation, Writer& out) {
+  const auto absolute = [&](OpCode code) { return with_absolute_expiry(state_, operation, code); };
+  switch (operation.code) {
+    case OpCode::get:
+    case OpCode::string_length:
+      return strings_.look_up(operation, out);
+    case OpCode::exists:
+    case OpCode::deadline:
+    case OpCode::key_version:
+      return key_operations_.look_up(operation, out);
+    case OpCode::get_range:
+      return strings_.get_range(operation, out);
+    case OpCode::scan:
+    case OpCode::scan_reverse:
+      return scans_.scan(operation, out);
+    case OpCode::count:
+      return scans_.count(operation, out);
+    case OpCode::random_key:
+      return scans_.random_key(operation, out);
+    case OpCode::log_time:
+      out.integer(state_.log_time_of_read().as_milliseconds());
+      return {};
+    case OpCode::set:
+      return strings_.set(operation, index_, out);
+    case OpCode::remove:
+      return key_operations_.remove(operation, out);
+    case OpCode::increment:
+      return strings_.increment(operation, index_, out);
+    case OpCode::append:
+      return strings_.append(operation, index_, out);
+    case OpCode::set_range:
+      return strings_.set_range(operation, index_, out);
+    case OpCode::get_remove:
+      return strings_.get_remove(operation, out);
+    case OpCode::expire_at:
+      return key_operations_.expire_at(operation, index_, out);
+    case OpCode::persist:
+      return key_operations_.persist(operation, index_, out);
+    case OpCode::get_expire:
+      return strings_.get_expire(operation, index_, out);
+    case OpCode::rename:
+      return transfers_.rename(operation, index_, out);
+    case OpCode::copy:
+      return transfers_.copy(operation, index_, out);
+    case OpCode::flush_keyspace:
+      key_operations_.flush_keyspace(operation, out);
+      return {};
+    case OpCode::remove_expired:
+      return key_operations_.remove_expired(operation, index_, out);
+    case OpCode::set_for:
+      return strings_.set(absolute(OpCode::set), index_, out);
+    case OpCode::expire_in:
+      return key_operations_.expire_at(absolute(OpCode::expire_at), index_, out);
+    case OpCode::get_expire_in:
+      return strings_.get_expire(absolute(OpCode::get_expire), index_, out);
+    case OpCode::set_gate:
+    case OpCode::pieces_of:
+    case OpCode::put_piece:
+      return perform_migration(operation, out);
+    case OpCode::check_version:
+    case OpCode::check_element:
+    case OpCode::check_keys:
+    case OpCode::set_if_absent_all:  // a guard that holds
+    case OpCode::touch:
+      out.nil();
+      return {};
+    default:
+      return perform_other(operation, out);
+  }
+}
+
+base::Status Operations::perform_migration(const Operation& operation, Writer& out) {
+  if (operation.code == OpCode::set_gate) {
+    return fences_.set_gate(operation, scripts_.is_replaying(), out);
+  }
+  return operation.code == OpCode::pieces_of ? tell_pieces(keys_, operation, out)
+                                             : put_piece(keys_, operation, index_, out);
+}
+
+// On bits and collections, and what scripts did.
+base::Status Operations::perform_other(const Operation& operation, Writer& out) {
+  if (operation.code == OpCode::script_done) {
+    return scripts_.replay(operation, index_, out);
+  }
+  // The leader's replica runs the one, and the others have their places in a command (steps.h).
+  if (operation.code == OpCode::run_script || codec::is_step(operation.code) ||
+      PastReads::begins(operation.code)) {
+    out.failure(Failure::bad_arguments);
+    return {};
+  }
+  if (is_about_past(operation.code)) {
+    perform_about_past(state_, operation, out);
+    return {};
+  }
+  if (operation.code == OpCode::value_of) {
+    return tell_value(keys_, operation, out);
+  }
+  if (operation.code == OpCode::put_value) {
+    return put_value(keys_, operation, index_, out);
+  }
+  if (operation.code == OpCode::note) {
+    out.bytes(operation.value);
+    return {};
+  }
+  if (operation.code == OpCode::refuse) {
+    return key_operations_.refuse(operation, out);
+  }
+  if (operation.code == OpCode::swap_keyspaces) {
+    key_operations_.swap_keyspaces(operation, index_, out);
+    return {};
+  }
+  if (BitOperations::has(operation.code)) {
+    return bits_.perform(operation, index_, out);
+  }
+  if (RegisterOperations::has(operation.code)) {
+    return registers_.perform(operation, index_, out);
+  }
+  if (SortedOperations::has(operation)) {
+    return sorted_.perform(operation, index_, out);
+  }
+  if (codec::is_on_lists(operation.code)) {
+    return lists_.perform(operation, index_, out);
+  }
+  if (codec::is_on_streams(operation.code)) {
+    return streams_.perform(operation, index_, out);
+  }
+  return collections_.perform(operation, index_, out);
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,128 @@
+// Executes commands: checks that the shard holds their keys and that their read-set checks pass,
+// then dispatches each operation to the class for its subject.
+//
+// A failed operation is a result. A Status error means that the engine failed and nothing more can
+// be applied. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/apply/limits.h"
+#include "kv/apply/script_operations.h"
+#include "kv/types/bitmap/bitmap_operations.h"
+#include "kv/types/collection/collection_operations.h"
+#include "kv/types/list/list_operations.h"
+#include "kv/state/live_keys.h"
+#include "kv/types/hyperloglog/hyperloglog_operations.h"
+#include "kv/types/zset/sorted_set_operations.h"
+#include "kv/types/stream/stream_operations.h"
+#include "kv/key_count.h"
+#include "kv/keys/expiry.h"
+#include "kv/keys/key_operations.h"
+#include "kv/keys/key_transfers.h"
+#include "kv/keys/scan_operations.h"
+#include "kv/reshard/fence_operations.h"
+#include "kv/types/string/string_operations.h"
+#include "model/ids.h"
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+// Takes a command apart. False: it is malformed. Errors: format_unknown.
+[[nodiscard]] inline base::Result<bool> decode_command(base::ByteView command,
+                                                       std::vector<codec::Operation>& operations) {
+  operations.clear();
+  codec::CommandReader reader(command);
+  codec::Operation operation;
+  for (;;) {
+    const auto more = reader.next(operation);
+    if (!more.has_value()) [[unlikely]] {
+      return more.error().code == base::ErrorCode::malformed ? base::Result<bool>(false) : more;
+    }
+    if (!*more) {
+      return true;
+    }
+    operations.push_back(operation);
+  }
+}
+
+class Operations {
+ public:
+  explicit Operations(ShardState& state)
+      : state_(state),
+        keys_(state),
+        strings_(keys_),
+        key_operations_(keys_),
+        transfers_(keys_),
+        scans_(state),
+        scripts_(*this),
+        fences_(state, key_operations_),
+        bits_(keys_),
+        registers_(keys_),
+        collections_(keys_),
+        sorted_(keys_),
+        lists_(keys_),
+        streams_(keys_) {}
+
+  // A command as part of the entry at `index`: judges whether all of it belongs here, then the
+  // guards, then does the operations in order.
+  [[nodiscard]] base::Status execute(std::span<const codec::Operation> operations,
+                                     model::LogIndex index, codec::ResultWriter& out);
+  // The three parts of that. A guard that does not hold writes the answer of the whole command.
+  [[nodiscard]] bool holds_all(std::span<const codec::Operation> operations) const;
+  [[nodiscard]] base::Result<bool> pass_guards(std::span<const codec::Operation> operations,
+                                               codec::ResultWriter& out);
+  [[nodiscard]] base::Status perform_all(std::span<const codec::Operation> operations,
+                                         model::LogIndex index, codec::ResultWriter& out);
+  // Whether the key, or a field of it, has a deadline.
+  [[nodiscard]] base::Result<bool> may_expire(model::KeyspaceId keyspace, base::ByteView key) {
+    return key_operations_.may_expire(keyspace, key);
+  }
+  // What key_stamp says of the operation's key.
+  [[nodiscard]] base::Result<std::int64_t> stamp_of(const codec::Operation& operation) {
+    return key_operations_.stamp_of(operation);
+  }
+  // One read (codec::is_read) of what the shard holds.
+  [[nodiscard]] base::Status read(const codec::Operation& operation, codec::ResultWriter& out);
+  // As StateMachine::count_keys().
+  [[nodiscard]] base::Result<std::size_t> count_keys(model::KeyspaceId keyspace, std::string& next,
+                                                     CountLimits limits, KeyCount& count) {
+    return scans_.count_keys(keyspace, next, limits, count);
+  }
+
+ private:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+
+  // The guard that fails first, or null.
+  [[nodiscard]] base::Result<const Operation*> failing_guard(std::span<const Operation> operations);
+  // Says which keys that changes, and why.
+  [[nodiscard]] base::Status perform_watched(std::span<const Operation> operations, Writer& out);
+  // The one place that knows what every operation does; codec knows which ones there are.
+  [[nodiscard]] base::Status perform(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status perform_migration(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status perform_other(const Operation& operation, Writer& out);
+
+  ShardState& state_;
+  LiveKeys keys_;
+  StringOperations strings_;
+  KeyOperations key_operations_;
+  KeyTransfers transfers_;
+  ScanOperations scans_;
+  ScriptOperations scripts_;
+  FenceOperations fences_;
+  BitOperations bits_;
+  RegisterOperations registers_;
+  CollectionOperations collections_;
+  SortedOperations sorted_;
+  ListOperations lists_;
+  StreamOperations streams_;
+  model::LogIndex index_;
+};
+
+}  // namespace ostraka::kv

@@ -1,0 +1,238 @@
+#include "kv/changes/key_changes.h"
+
+#include "codec/types/collection.h"
+#include "codec/types/field_expiry.h"
+#include "codec/command/write_reason.h"
+#include "kv/changes/event_names.h"
+#include "versioned/key.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+
+using codec::OpCode;
+using codec::Operation;
+
+namespace {
+
+constexpr std::string_view kRemoved = "del";
+constexpr std::string_view kExpired = "expired";
+constexpr std::string_view kCreated = "new";
+
+// What is there is replaced as if it had been removed first.
+bool makes_anew(const Operation& operation) {
+  const OpCode code = code_of_whole(operation);
+  return code == OpCode::rename || code == OpCode::copy;
+}
+
+}  // namespace
+
+void KeyChanges::begin() {
+  if (watcher_ != nullptr) {
+    wishes_ = watcher_->wishes(shard_);
+    is_on_ = wishes_.changes || wishes_.events != 0;
+  }
+}
+
+void KeyChanges::reload() {
+  repeated_until_ = std::max(repeated_until_, version_);
+  touched_.clear();
+  if (watcher_ != nullptr) {
+    watcher_->on_all_changed(shard_);
+  }
+}
+
+void KeyChanges::begin_command(std::span<const Operation> operations, std::uint64_t version,
+                               bool is_of_script) {
+  version_ = std::max(version_, version);
+  is_repeated_ = version <= repeated_until_;
+  writer_ = is_of_script ? writer_ : 0;
+  for (const Operation& operation : operations) {
+    if (operation.code == OpCode::touch || operation.code == OpCode::script_done) {
+      writer_ = operation.number;
+    }
+  }
+  touched_.clear();
+}
+
+void KeyChanges::note(base::ByteView stored_key, Before before, bool is_there) {
+  const auto known = std::ranges::find(touched_, stored_key, &Touched::stored_key);
+  if (known != touched_.end()) {
+    known->is_there = is_there;
+  } else {
+    touched_.push_back(
+        {.stored_key = std::string(stored_key), .before = before, .is_there = is_there});
+  }
+}
+
+void KeyChanges::end_operation(const Operation& operation) {
+  if (!touched_.empty() && !is_repeated_) {
+    if (wishes_.changes) {
+      for (const Touched& touched : touched_) {
+        told_.push_back({.keyspace = keyspace_of(touched),
+                         .key = std::string(key_of(touched)),
+                         .writer = writer_});
+      }
+    }
+    if (wishes_.events != 0) {
+      name_events(operation);
+    }
+  }
+  has_cleared_ = operation.code == OpCode::remove &&
+                 codec::reason_of(operation) == codec::Reason::part_of_another &&
+                 !touched_.empty() && touched_.front().before == Before::live;
+  touched_.clear();
+  expired_fields_ = false;
+  past_deadline_ = false;
+}
+
+model::KeyspaceId KeyChanges::keyspace_of(const Touched& touched) const {
+  return keyspaces_.seen_as(model::KeyspaceId(versioned::get_u32_be(touched.stored_key.data())));
+}
+
+base::ByteView KeyChanges::key_of(const Touched& touched) const {
+  return extent_.key_at(base::ByteView(touched.stored_key).substr(versioned::kKeyPrefixBytes));
+}
+
+const KeyChanges::Touched* KeyChanges::find(model::KeyspaceId keyspace, base::ByteView key) const {
+  for (const Touched& touched : touched_) {
+    if (key_of(touched) == key && keyspace_of(touched) == keyspace) {
+      return &touched;
+    }
+  }
+  return nullptr;
+}
+
+void KeyChanges::add_event(model::KeyspaceId keyspace, base::ByteView key, EventKind kind,
+                           std::string_view name) {
+  if (wants(kind) && !name.empty()) {
+    told_.push_back({.keyspace = keyspace, .key = std::string(key), .kind = kind, .name = name});
+  }
+}
+
+void KeyChanges::name_events(const Operation& operation) {
+  for (const Touched& touched : touched_) {
+    const model::KeyspaceId keyspace = keyspace_of(touched);
+    if (touched.before == Before::expired) {
+      add_event(keyspace, key_of(touched), EventKind::expired, kExpired);
+    }
+    if (touched.before == Before::emptied || expired_fields_) {
+      add_event(keyspace, key_of(touched), EventKind::hash, "hexpired");
+    }
+    if (touched.before == Before::emptied) {
+      add_event(keyspace, key_of(touched), EventKind::generic, kRemoved);
+    }
+    // Of RESTORE Redis tells that the key is new, of what SORT and GEOSEARCH store it does not.
+    const codec::Reason reason = codec::reason_of(operation);
+    const bool replaces =
+        has_cleared_ && reason != codec::Reason::itself && reason != codec::Reason::restore;
+    const bool is_new = (touched.before != Before::live && !replaces) || makes_anew(operation);
+    if (touched.is_there && is_new && code_of_whole(operation) != OpCode::swap_keyspaces) {
+      add_event(keyspace, key_of(touched), EventKind::created, kCreated);
+    }
+  }
+  if (codec::has_second_key(operation.code) && operation.code != OpCode::sorted_range_store) {
+    name_pair(operation);
+    return;
+  }
+  for (const Touched& touched : touched_) {
+    name_one(operation, touched);
+  }
+}
+
+// What has become of their deadlines.
+void KeyChanges::name_fields(const Operation& operation) {
+  if ((operation.flags & codec::kFieldTimed) != 0) {
+    add_event(operation.keyspace, operation.key, EventKind::hash,
+              past_deadline_ ? "hdel" : "hexpire");
+  } else if (operation.code == OpCode::field_expire) {
+    add_event(operation.keyspace, operation.key, EventKind::hash, "hpersist");
+  }
+}
+
+// Something goes from one key to another.
+void KeyChanges::name_pair(const Operation& operation) {
+  const model::KeyspaceId from = operation.keyspace;
+  const model::KeyspaceId to = operation.keyspace2.is_none() ? from : operation.keyspace2;
+  const auto flag = [&](std::uint32_t which) { return (operation.flags & which) != 0; };
+  const auto tell = [&](bool of_source, EventKind kind, std::string_view name) {
+    add_event(of_source ? from : to, of_source ? operation.key : operation.key2, kind, name);
+  };
+  const auto tell_if_emptied = [&] {
+    const Touched* const source = find(from, operation.key);
+    if (source != nullptr && !source->is_there) {
+      tell(true, EventKind::generic, kRemoved);
+    }
+  };
+  if (operation.code == OpCode::rename) {
+    tell(true, EventKind::generic, "rename_from");
+    tell(false, EventKind::generic, "rename_to");
+  } else if (operation.code == OpCode::copy && flag(codec::kCopyMove)) {
+    tell(true, EventKind::generic, "move_from");
+    tell(false, EventKind::generic, "move_to");
+  } else if (operation.code == OpCode::copy) {
+    tell(false, EventKind::generic, "copy_to");
+  } else if (operation.code == OpCode::list_move) {
+    tell(false, EventKind::list, flag(codec::kListToLeft) ? "lpush" : "rpush");
+    tell(true, EventKind::list, flag(codec::kListLeft) ? "lpop" : "rpop");
+    tell_if_emptied();
+  } else if (operation.code == OpCode::set_move) {
+    tell(true, EventKind::set, "srem");
+    tell_if_emptied();
+    if (find(to, operation.key2) != nullptr) {
+      tell(false, EventKind::set, "sadd");
+    }
+  }
+}
+
+void KeyChanges::name_one(const Operation& operation, const Touched& touched) {
+  const model::KeyspaceId keyspace = keyspace_of(touched);
+  const base::ByteView key = key_of(touched);
+  if (operation.code == OpCode::remove_expired) {
+    return;  // told above
+  }
+  const EventName event = event_name(operation);
+  const bool sets = operation.code == OpCode::set || operation.code == OpCode::set_for;
+  if (touched.is_there || event.is_of_removal || sets) {
+    add_event(keyspace, key, event.kind, event.name);
+  }
+  if (operation.code == OpCode::field_expire || operation.code == OpCode::field_put) {
+    name_fields(operation);
+  }
+  if (operation.code == OpCode::stream_add && trimmed_) {
+    add_event(keyspace, key, EventKind::stream, "xtrim");
+  }
+  if (sets && operation.deadline_ms != 0) {
+    add_event(keyspace, key, EventKind::generic, "expire");
+  }
+  const bool has_moved_away = makes_anew(operation) && operation.value.empty();
+  if (touched.is_there || has_moved_away ||
+      codec::reason_of(operation) == codec::Reason::part_of_another) {
+    return;
+  }
+  if (sets) {  // for a time that has passed
+    add_event(keyspace, key, EventKind::expired, kExpired);
+  } else {
+    add_event(keyspace, key, EventKind::generic, kRemoved);
+  }
+}
+
+void KeyChanges::tell() {
+  const std::vector<Told> told = std::exchange(told_, {});
+  for (const Told& each : told) {
+    if (each.name.empty()) {
+      watcher_->on_change(shard_,
+                          {.keyspace = each.keyspace, .key = each.key, .writer = each.writer});
+    } else {
+      watcher_->on_event(
+          shard_,
+          {.keyspace = each.keyspace, .key = each.key, .kind = each.kind, .name = each.name});
+    }
+  }
+  if (std::exchange(all_changed_, false)) {
+    watcher_->on_all_changed(shard_);
+  }
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,60 @@
+#include "kv/mvcc/mvcc_flush.h"
+
+#include "codec/txn/transaction.h"
+#include "kv/mvcc/old_version_key.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Two milliseconds or so: all shards of a node may be at it together.
+constexpr std::size_t kFlushCopiedBytes = std::size_t{512} << 10;
+
+}  // namespace
+
+codec::Moment KeptFlush::moment_in(codec::EntryReader commands) const {
+  constexpr std::uint32_t kFlushes = codec::kSealEnds | codec::kReleaseCommitted;
+  const std::optional<KeyClaim>& seal = state_.claims.seal();
+  for (base::ByteView command; seal.has_value() && commands.next(command).value_or(false);) {
+    codec::Operation first;
+    if (codec::CommandReader(command).next(first).value_or(false) &&
+        first.code == codec::OpCode::seal && (first.flags & kFlushes) == kFlushes &&
+        first.key2 == seal->name.view() && !seal->writes.empty()) {
+      return Past::bounded(first.number);
+    }
+  }
+  return 0;
+}
+
+// Should the entry not do it, being sent out of turn, a later one will, at the same moment.
+base::Result<bool> KeptFlush::step(codec::EntryReader commands, model::LogIndex index) {
+  const codec::Moment moment = moment_in(commands);
+  if (moment <= codec::kTimeless || !state_.meta.extent.bounds().has_value()) {
+    return true;
+  }
+  OSTRAKA_TRY(state_.write());
+  if (std::exchange(index_, index) != index) {
+    from_.clear();
+  }
+  const auto [lower, upper] = stored_interval(*state_.meta.extent.bounds());
+  const auto it = state_.engine.iterate(
+      {.family = port::Family::data, .lower = std::max(lower, from_), .upper = upper});
+  const auto batch = state_.engine.new_batch();
+  const std::uint64_t version = index.value() + state_.meta.merge.version_offset;
+  for (it->seek_first(); it->valid() && batch->bytes() < kFlushCopiedBytes; it->next()) {
+    batch->put(kFormerFamily, former_key(formers_of(Former::record, it->key()), moment, version, 0),
+               encode_former(it->value()));
+  }
+  OSTRAKA_TRY(it->status());
+  OSTRAKA_TRY(state_.engine.write(*batch));
+  if (it->valid()) {
+    from_ = it->key();
+    return false;
+  }
+  state_.flush_copied_for = index;
+  return true;
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,218 @@
+#include "kv/mvcc/mvcc_state.h"
+
+#include "base/planted_bug.h"
+#include "kv/state/meta_record.h"
+#include "kv/state/stored_keys.h"
+
+#include <iterator>
+
+namespace ostraka::kv {
+namespace {
+
+// Beyond, two become one, which keeps more than either asked for.
+constexpr std::size_t kHoldsMax = 16;
+
+codec::Moment span_of(std::int64_t ms) {
+  return std::clamp<std::int64_t>(ms, 0, codec::kPastMsMax) * codec::kMomentsPerMs;
+}
+
+}  // namespace
+
+void Past::advance_in_detail() {
+  now_ = std::max(log_, lead_);
+  if (lead_ != 0 && now_ == log_) {
+    lead_ = 0;
+    is_dirty_ = true;
+  }
+  is_dirty_ |= std::erase_if(holds_, [this](const Hold& each) { return each.until <= log_; }) > 0;
+  is_dirty_ |=
+      std::erase_if(owned_, [this](const auto& each) { return each.second.until <= log_; }) > 0;
+  set_since();
+}
+
+void Past::set_since() {
+  Moment since = 0;
+  if (policy_ms_ != 0 || !holds_.empty() || !owned_.empty()) {
+    // By the log time: a moment far ahead, which a wrong clock has brought, must drop nothing.
+    Moment wanted =
+        std::min(log_ - span_of(policy_ms_), holds_.empty() ? now_ : holds_.front().from);
+    for (const auto& [owner, hold] : owned_) {
+      wanted = std::min(wanted, hold.from);
+    }
+    since = is_kept() ? std::max(since_, wanted) : std::max<Moment>(now_, 1);
+  }
+  is_dirty_ |= since != since_;
+  since_ = since;
+}
+
+void Past::reach(Moment moment) {
+  if (bounded(moment) > now_) {
+    now_ = bounded(moment);
+    lead_ = now_;
+    is_dirty_ = true;
+  }
+}
+
+bool Past::is_near(Moment moment) const {
+  return moment <= now_ + codec::kMomentsApartMax ||
+         planted(base::PlantedBug::kv_merges_any_moment);
+}
+
+std::int64_t Past::held_ms(base::WallTime log_time) const {
+  const Moment left = holds_.empty() ? 0 : holds_.back().until - moment_of(log_time);
+  return std::max<Moment>(left, 0) / codec::kMomentsPerMs;
+}
+
+void Past::set_policy(std::int64_t ms) {
+  policy_ms_ = span_of(ms) / codec::kMomentsPerMs;
+  is_dirty_ = true;
+  set_since();
+}
+
+void Past::hold(Moment from, std::int64_t ms, std::uint64_t owner) {
+  is_dirty_ |= owned_.erase(owner) > 0;
+  if (ms > 0) {
+    add_hold(owner, {.from = from <= 0 ? now_ : std::min(from, now_), .until = log_ + span_of(ms)});
+  }
+  set_since();
+}
+
+// One too many counts as nobody's: it cannot be ended before its time.
+void Past::add_hold(std::uint64_t owner, const Hold& added) {
+  if (owner == 0 || owned_.size() >= kHoldsMax) {
+    add_hold(added);
+    return;
+  }
+  Hold& hold = owned_.try_emplace(owner, added).first->second;
+  hold = {.from = std::min(hold.from, added.from), .until = std::max(hold.until, added.until)};
+  is_dirty_ = true;
+}
+
+void Past::add_hold(const Hold& added) {
+  const auto covers = [](const Hold& a, const Hold& b) {
+    return a.from <= b.from && a.until >= b.until;
+  };
+  if (std::ranges::any_of(holds_, [&](const Hold& each) { return covers(each, added); })) {
+    return;
+  }
+  std::erase_if(holds_, [&](const Hold& each) { return covers(added, each); });
+  holds_.insert(std::ranges::upper_bound(holds_, added.from, {}, &Hold::from), added);
+  if (holds_.size() > kHoldsMax) {
+    // The closest two: else a reader that comes every second would keep one of them for ever.
+    auto closest = holds_.begin();
+    for (auto each = holds_.begin(); std::next(each) != holds_.end(); ++each) {
+      if (each[1].until - each[0].from < closest[1].until - closest[0].from) {
+        closest = each;
+      }
+    }
+    closest[0].until = closest[1].until;
+    holds_.erase(std::next(closest));
+  }
+  is_dirty_ = true;
+}
+
+void Past::begin_anew() {
+  if (is_kept()) {
+    since_ = std::max<Moment>(now_, 1);
+    is_dirty_ = true;
+  }
+}
+
+void Past::absorb(const Past& other, base::WallTime log_time) {
+  advance(log_time);
+  reach(other.lead_);
+  const bool is_whole = is_kept() && other.is_kept();
+  since_ = is_whole ? std::max(since_, other.since_) : 0;
+  policy_ms_ = std::max(policy_ms_, other.policy_ms_);
+  for (const Hold& hold : other.holds_) {
+    add_hold(hold);
+  }
+  for (const auto& [owner, hold] : other.owned_) {
+    add_hold(owner, hold);
+  }
+  is_dirty_ = true;
+  set_since();
+}
+
+base::Status Past::load(port::Engine& engine, model::ShardId shard, base::WallTime log_time) {
+  *this = {};
+  std::string value;
+  OSTRAKA_ASSIGN(const bool present,
+                 engine.get(port::Family::meta, meta_key(shard, MetaKind::past), value));
+  base::Reader in(value);
+  if (present && in.u8() != kMetaFormatVersion && in.ok()) {
+    return base::fail(base::ErrorCode::format_unknown, "record of the past");
+  }
+  if (present) {
+    lead_ = bounded(in.i64());
+    since_ = bounded(in.i64());
+    policy_ms_ = span_of(in.i64()) / codec::kMomentsPerMs;
+    while (in.ok() && in.remaining() > 0) {
+      const Moment from = bounded(in.i64());
+      const Hold hold{.from = from, .until = std::max<Moment>(in.i64(), 0)};
+      if (const std::uint64_t owner = in.u64(); owner == 0) {
+        holds_.push_back(hold);
+      } else {
+        owned_[owner] = hold;
+      }
+    }
+    if (!in.finished()) {
+      return base::fail(base::ErrorCode::corruption, "record of the past");
+    }
+  }
+  log_ = moment_of(log_time);
+  now_ = std::max(log_, lead_);
+  return {};
+}
+
+std::string Past::encode() const {
+  std::string out;
+  if (lead_ == 0 && !is_kept()) {
+    return out;
+  }
+  base::Writer writer(out);
+  writer.u8(kMetaFormatVersion);
+  writer.i64(lead_);
+  writer.i64(since_);
+  writer.i64(policy_ms_);
+  const auto write = [&writer](const Hold& hold, std::uint64_t owner) {
+    writer.i64(hold.from);
+    writer.i64(hold.until);
+    writer.u64(owner);
+  };
+  for (const Hold& hold : holds_) {
+    write(hold, 0);
+  }
+  for (const auto& [owner, hold] : owned_) {
+    write(hold, owner);
+  }
+  return out;
+}
+
+void Past::emit(port::WriteBatch& batch, model::ShardId shard) {
+  if (!std::exchange(is_dirty_, false)) {
+    return;
+  }
+  const std::string record = encode();
+  const std::string key = meta_key(shard, MetaKind::past);
+  record.empty() ? batch.remove(port::Family::meta, key)
+                 : batch.put(port::Family::meta, key, record);
+}
+
+Past Past::clock_alone() const {
+  Past clock;
+  clock.lead_ = lead_;
+  return clock;
+}
+
+void Past::copy_to(port::WriteBatch& batch, model::ShardId shard) const {
+  Past heir = *this;
+  if (planted(base::PlantedBug::kv_moment_lost_in_split)) {
+    heir.lead_ = 0;
+  }
+  if (const std::string record = heir.encode(); !record.empty()) {
+    batch.put(port::Family::meta, meta_key(shard, MetaKind::past), record);
+  }
+}
+
+}  // namespace ostraka::kv

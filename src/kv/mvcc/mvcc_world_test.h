@@ -1,0 +1,133 @@
+// What tests of the past have in common.
+#pragma once
+
+#include "codec/txn/mvcc.h"
+#include "codec/txn/transaction.h"
+#include "kv/test_world.h"
+
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv::testing::past {
+
+inline constexpr model::KeyspaceId kInPieces = model::kPartitionedFirst;
+inline constexpr std::int64_t kHourMs = 3'600'000;
+
+inline std::unique_ptr<Replica> open_shard(World& world, std::uint64_t id) {
+  return std::make_unique<Replica>(
+      world, model::ShardId(id), SessionLimits(),
+      StateMachineOptions{.learns_bounds = id != 1, .write_behind_bytes = 1U << 20});
+}
+
+inline model::ShardBounds all_keys() {
+  return {.keyspace = kInPieces, .partition = model::Partition::range, .lower = {}, .upper = {}};
+}
+
+// Of the shard as a whole.
+inline Operation about(Replica& shard, OpCode code) {
+  const auto& bounds = shard.machine().bounds();
+  return {.code = code,
+          .keyspace = bounds.has_value() ? bounds->keyspace : kSpace,
+          .key = bounds.has_value() ? base::ByteView(bounds->lower) : base::ByteView()};
+}
+
+inline void set_policy(Replica& shard, std::int64_t ms) {
+  Operation keep = about(shard, OpCode::keep_past);
+  keep.flags = codec::kPastPolicy;
+  keep.number = ms;
+  shard.run(keep);
+}
+
+inline std::string close(Replica& shard, codec::Moment moment, std::uint32_t flags = 0) {
+  Operation keep = about(shard, OpCode::keep_past);
+  keep.flags = flags;
+  keep.deadline_ms = moment;
+  return shard.run(keep);
+}
+
+inline std::string results_of(Replica& shard, const std::vector<Operation>& operations) {
+  std::string results;
+  const base::Status status = shard.machine().read(codec::command_of(operations), results);
+  EXPECT_TRUE(status.has_value()) << status.error().to_string();
+  return results;
+}
+
+inline codec::PastStatus status_of(Replica& shard) {
+  return codec::read_past_status(results_of(shard, {about(shard, OpCode::past_status)})).value();
+}
+
+// Without the `ok` of as_of.
+inline std::string read_as_of(Replica& shard, codec::Moment moment, const Operation& operation) {
+  const std::string results = results_of(
+      shard,
+      {{.code = OpCode::as_of, .keyspace = operation.keyspace, .number = moment}, operation});
+  return results.starts_with(static_cast<char>(codec::ValueKind::ok)) ? results.substr(1) : results;
+}
+
+inline void collect_all(Replica& shard) {
+  ASSERT_TRUE(shard.machine().write_out().has_value());
+  // Collections without a key are looked for with pauses of so many calls.
+  for (int calls = 0; shard.machine().collect_garbage(1000) || calls < 1300; ++calls) {
+  }
+}
+
+inline std::size_t rows_in_history(World& world) {
+  std::size_t rows = 0;
+  const auto it =
+      world.engine().iterate({.family = port::Family::history, .lower = {}, .upper = {}});
+  for (it->seek_first(); it->valid(); it->next()) {
+    ++rows;
+  }
+  return rows;
+}
+
+// As the applier is asked by a replica: again while it is busy. Returns how often it was.
+inline int run_patiently(Replica& shard, const Operation& operation) {
+  shard.append({}, {command({operation})});
+  shard.told.is_patient = true;
+  int busy = 0;
+  while (!shard.machine().apply({&shard.log().back(), 1}, shard.told).has_value() && busy < 1000) {
+    ++busy;
+  }
+  shard.told.is_patient = false;
+  return busy;
+}
+
+inline int flush_piece(Replica& shard, codec::Moment moment) {
+  const std::string name = codec::encode_name(
+      {.id = std::string(codec::kTransactionIdBytes, 'f'), .anchor = {kSpace, {}}, .seals = true});
+  Operation seal = about(shard, OpCode::seal);
+  seal.key2 = name;
+  shard.run(seal);
+  seal.flags = codec::kSealEnds | codec::kReleaseCommitted;
+  seal.number = moment;
+  return run_patiently(shard, seal);
+}
+
+inline void split_off(World& world, Replica& parent, std::unique_ptr<Replica>& child,
+                      std::uint64_t id, const std::string& at) {
+  parent.split(model::ShardId(id), at);
+  ASSERT_TRUE(parent.machine().write_out().has_value());
+  child = open_shard(world, id);
+  child->now_ms = parent.now_ms;
+}
+
+inline void merge_into(Replica& left, std::uint64_t left_id, Replica& right,
+                       std::uint64_t right_id) {
+  const model::Epoch epoch = left.machine().bounds()->epoch;
+  right.merge({.step = codec::MergeStep::freeze, .other = model::ShardId(left_id), .epoch = epoch});
+  const StateMachine& frozen = right.machine();
+  left.told.others[model::ShardId(right_id)] = &right.machine();
+  left.merge({.step = codec::MergeStep::absorb,
+              .other = model::ShardId(right_id),
+              .epoch = epoch,
+              .frozen_at = frozen.freeze()->at,
+              .bounds = *frozen.bounds(),
+              .log_time = frozen.log_time(),
+              .version = frozen.newest_version()});
+}
+
+}  // namespace ostraka::kv::testing::past

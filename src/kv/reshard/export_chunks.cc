@@ -1,0 +1,309 @@
+// One page of pieces: of all keys, or of what the marks of a round name. Each piece says how things
+// are now, whatever was written when the mark was made.
+#include "codec/cluster/migration_fence.h"
+#include "kv/types/collection/collection.h"
+#include "kv/state/cursor.h"
+#include "kv/reshard/migration_chunks.h"
+#include "versioned/terminated.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+namespace ostraka::kv {
+namespace {
+
+constexpr std::size_t kPageBytesMax = std::size_t{256} << 10;
+// What it costs to look at anything, however small: it bounds the time that a page takes.
+constexpr std::size_t kLookBytes = 128;
+// Of a long string so many times a page goes at once: each part writes all of it again.
+constexpr std::size_t kPagesOfPart = 128;
+constexpr char kBehindRows = '\xff';
+
+// Where a page begins.
+struct PagePlace {
+  std::string at;  // a position, or a mark
+  // From here on: its record has been told, and that is not all of it.
+  bool is_inside = false;
+  std::uint64_t offset = 0;
+  std::string row = {};
+};
+
+std::string encode_place(const PagePlace& place) {
+  std::string cursor;
+  base::Writer out(cursor);
+  out.bytes(place.at);
+  out.u8(place.is_inside ? 1 : 0);
+  out.varint(place.offset);
+  out.bytes(place.row);
+  return cursor;
+}
+
+std::optional<PagePlace> decode_place(base::ByteView cursor) {
+  if (cursor.empty()) {
+    return PagePlace();
+  }
+  base::Reader in(cursor);
+  PagePlace place{.at = std::string(in.bytes()),
+                  .is_inside = in.u8() != 0,
+                  .offset = in.varint(),
+                  .row = std::string(in.bytes())};
+  return in.finished() ? std::optional(std::move(place)) : std::nullopt;
+}
+
+// Its functions say whether they have come to their end: false, the page is full.
+class PageMaker {
+ public:
+  PageMaker(LiveKeys& keys, model::KeyspaceId keyspace, std::size_t bytes_max, PagePlace place)
+      : keys_(keys),
+        state_(keys.state()),
+        keyspace_(keyspace),
+        bytes_max_(bytes_max),
+        place_(std::move(place)) {
+    versioned::append_prefix(prefix_, state_.prefix(keyspace));
+  }
+
+  [[nodiscard]] base::Result<bool> add_all_keys() {
+    Cursor cursor(state_);
+    cursor.seek_forward(keyspace_, place_.at, {}, Cursor::Gaps::shown);
+    for (; cursor.valid(); cursor.advance()) {
+      if (!go_to(cursor.position())) {
+        return false;
+      }
+      Live live;
+      OSTRAKA_ASSIGN(const bool is_live, cursor.read(live));
+      OSTRAKA_ASSIGN(const bool is_done, is_stored(is_live, live)
+                                             ? add_key(cursor.user_key(), live, PieceKind::anew)
+                                             : true);
+      if (!is_done) {
+        return false;
+      }
+    }
+    OSTRAKA_TRY(cursor.status());
+    return true;
+  }
+
+  [[nodiscard]] base::Result<bool> add_marked(std::uint64_t round) {
+    const std::string first = state_.gates.marks_of(keyspace_, round);
+    const auto marks =
+        state_.engine.iterate({.family = port::Family::meta,
+                               .lower = first + place_.at,
+                               .upper = state_.gates.marks_of(keyspace_, round + 1)});
+    for (marks->seek_first(); marks->valid();) {
+      if (!go_to(marks->key().substr(first.size()))) {
+        return false;
+      }
+      const bool is_record = place_.at.starts_with(kRecordMark);
+      OSTRAKA_ASSIGN(const bool is_done,
+                     is_record ? add_marked_record() : add_marked_collection(*marks, first));
+      if (!is_done) {
+        return false;
+      }
+      if (is_record) {
+        marks->next();
+      }
+    }
+    OSTRAKA_TRY(marks->status());
+    return true;
+  }
+
+  void write(bool is_last, codec::ResultWriter& out) const {
+    const auto& bounds = state_.meta.extent.bounds();
+    const std::string cursor = is_last ? std::string() : encode_place(place_);
+    codec::write_piece_page({.upper = bounds.has_value() ? bounds->upper : base::ByteView(),
+                             .cursor = cursor,
+                             .keys = keys_begun_},
+                            list_, out);
+  }
+
+ private:
+  [[nodiscard]] bool has_room() {
+    const bool has = list_.size() + rows_.size() + looked_bytes_ < bytes_max_;
+    looked_bytes_ += kLookBytes;
+    return has;
+  }
+
+  [[nodiscard]] bool go_to(base::ByteView at) {
+    if (at != place_.at) {
+      place_ = {.at = std::string(at)};
+    }
+    return has_room();
+  }
+
+  void add(base::ByteView key, PieceKind kind, base::ByteView head, base::ByteView rest = {}) {
+    content_.assign(1, static_cast<char>(kind));
+    content_.append(head).append(rest);
+    codec::append_piece(list_, {.key = key, .content = content_});
+  }
+
+  void add_row(base::ByteView element, std::optional<base::ByteView> value) {
+    base::Writer out(rows_);
+    out.bytes(element);
+    out.u8(value.has_value() ? 1 : 0);
+    out.bytes(value.value_or(base::ByteView()));
+  }
+
+  void end_rows(base::ByteView key) {
+    if (!rows_.empty()) {
+      add(key, PieceKind::rows, rows_);
+      rows_.clear();
+    }
+  }
+
+  // A key that changes between two of its pages has been marked, and goes again.
+  [[nodiscard]] base::Result<bool> add_key(base::ByteView key, const Live& live, PieceKind kind) {
+    const std::size_t part = live.type == 0 ? bytes_max_ * kPagesOfPart : live.value.size();
+    std::string head;
+    base::Writer out(head);
+    if (!std::exchange(place_.is_inside, true)) {
+      out.u8(live.type);
+      out.i64(live.deadline_ms);
+      add(key, kind, head, live.value.substr(0, part));
+      ++keys_begun_;
+      place_.offset = part;
+      place_.row.assign(1, static_cast<char>(Part::members));  // behind the owner's row
+    } else if (live.type == 0 && place_.offset < live.value.size()) {
+      out.varint(place_.offset);
+      add(key, PieceKind::more, head, live.value.substr(place_.offset, part));
+      place_.offset += part;
+    }
+    if (live.type == 0) {
+      return place_.offset >= live.value.size();
+    }
+    return kind == PieceKind::anew && is_spread(live.value) ? add_rows(key, live) : true;
+  }
+
+  [[nodiscard]] base::Result<bool> add_rows(base::ByteView key, const Live& live) {
+    OSTRAKA_ASSIGN(const Root root, decode_root(live.value));
+    std::string rows;
+    append_rows_of(rows, prefix_, root);
+    const auto walk = state_.buffer.elements.walk(
+        {.lower = rows + place_.row, .upper = rows + kBehindRows}, Elements::Kept::no);
+    // One row at least: the page may have begun here.
+    for (; walk->valid() && (rows_.empty() || has_room()); walk->step()) {
+      add_row(walk->key().substr(rows.size()), walk->value());
+    }
+    OSTRAKA_TRY(walk->status());
+    end_rows(key);
+    if (walk->valid()) {
+      place_.row = walk->key().substr(rows.size());
+    }
+    return !walk->valid();
+  }
+
+  [[nodiscard]] base::Result<bool> add_marked_record() {
+    const base::ByteView key = state_.meta.extent.key_at(base::ByteView(place_.at).substr(1));
+    Live live;
+    OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
+    if (is_stored(is_live, live)) {
+      return add_key(key, live, PieceKind::record);
+    }
+    add(key, PieceKind::absent, {});
+    return true;
+  }
+
+  // The key that has the collection now; false: none has.
+  [[nodiscard]] base::Result<bool> find_owner(const std::string& rows, std::string home,
+                                              std::string& key, Live& live) {
+    std::string renamed;
+    OSTRAKA_ASSIGN(const bool was_renamed,
+                   state_.buffer.elements.get(rows + static_cast<char>(Part::owner), renamed));
+    key = state_.meta.extent.key_at(was_renamed ? renamed : home);
+    OSTRAKA_ASSIGN(const bool is_live, keys_.find(keyspace_, key, live));
+    if (!is_stored(is_live, live) || live.type == 0 || !is_spread(live.value)) {
+      return false;
+    }
+    OSTRAKA_ASSIGN(const Root root, decode_root(live.value));
+    home.clear();
+    append_rows_of(home, prefix_, root);
+    return home == rows;
+  }
+
+  // All marks of the collection at which `marks` stands, and leaves it behind them. A collection
+  // comes to a key with its fence, or by a rename, which writes the owner's row: marks of these
+  // stand first, and then all of it goes.
+  [[nodiscard]] base::Result<bool> add_marked_collection(port::EngineIterator& marks,
+                                                         const std::string& first) {
+    base::ByteView rest = base::ByteView(place_.at).substr(place_.at.empty() ? 0 : 1);
+    std::string home;
+    if (!versioned::take_terminated(rest, home) || rest.size() < versioned::kVersionBytes) {
+      return base::fail(base::ErrorCode::corruption, "mark of a row");
+    }
+    rest.remove_prefix(versioned::kVersionBytes);
+    const bool has_come = rest.empty() || rest.front() == static_cast<char>(Part::owner);
+    const std::string name = place_.at.substr(0, place_.at.size() - rest.size());
+    const std::string rows = prefix_ + name;
+    const std::string own_marks = first + name;
+    std::string key;
+    Live live;
+    OSTRAKA_ASSIGN(const bool is_owned, find_owner(rows, std::move(home), key, live));
+    if (is_owned && !has_come) {
+      return add_marked_rows(marks, own_marks, rows, key);
+    }
+    OSTRAKA_ASSIGN(const bool is_done, is_owned ? add_key(key, live, PieceKind::anew) : true);
+    marks.seek(own_marks + kBehindRows + kBehindRows);
+    return is_done;
+  }
+
+  // It may leave some: the page is full then, which the next look finds.
+  [[nodiscard]] base::Result<bool> add_marked_rows(port::EngineIterator& marks,
+                                                   const std::string& own_marks,
+                                                   const std::string& rows, base::ByteView key) {
+    std::string value;
+    for (; marks.valid() && marks.key().starts_with(own_marks) && (rows_.empty() || has_room());
+         marks.next()) {
+      const std::string element(marks.key().substr(own_marks.size()));
+      OSTRAKA_ASSIGN(const bool is_there, state_.buffer.elements.get(rows + element, value));
+      add_row(element, is_there ? std::optional<base::ByteView>(value) : std::nullopt);
+    }
+    end_rows(key);
+    return true;
+  }
+
+  LiveKeys& keys_;
+  ShardState& state_;
+  const model::KeyspaceId keyspace_;
+  const std::size_t bytes_max_;
+  PagePlace place_;
+  std::string prefix_;  // of stored keys
+  std::string list_;
+  std::string rows_;  // of the piece that is being made
+  std::string content_;
+  std::size_t looked_bytes_ = 0;
+  std::uint64_t keys_begun_ = 0;
+};
+
+}  // namespace
+
+base::Status tell_pieces(LiveKeys& keys, const codec::Operation& operation,
+                         codec::ResultWriter& out) {
+  ShardState& state = keys.state();
+  const codec::PiecesWish wish = codec::read_pieces_wish(operation);
+  std::optional<PagePlace> place = decode_place(wish.cursor);
+  // Where pages end depends on what the engine has collected: that is nothing for an entry.
+  if (!state.is_reading() || !place.has_value() || wish.bytes == 0) {
+    out.failure(codec::Failure::bad_arguments);
+    return {};
+  }
+  const Gate* const gate = state.gates.find(operation.keyspace);
+  if (gate == nullptr || !gate->marks() || gate->epoch != wish.epoch ||
+      gate->round != wish.pass + 1 || state.gates.is_spoiled(operation.keyspace, *gate)) {
+    out.nil();
+    return {};
+  }
+  if (state.buffer.stored_index < state.gates.changed_at()) {
+    OSTRAKA_TRY(state.write());  // marks are read from the engine
+  }
+  PageMaker page(keys, operation.keyspace, std::min<std::size_t>(wish.bytes, kPageBytesMax),
+                 *std::move(place));
+  // A key whose time is just over by the clock must not send the read back.
+  const ShardState::Observers observers = state.begin_trying();
+  const base::Result<bool> is_last =
+      wish.pass == 0 ? page.add_all_keys() : page.add_marked(wish.pass);
+  state.end_trying(observers);
+  OSTRAKA_TRY(is_last);
+  page.write(*is_last, out);
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,66 @@
+// For tests of gates: what a mover says to one replica, and hears.
+#pragma once
+
+#include "codec/cluster/migration_fence.h"
+#include "kv/test_world.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::kv::testing {
+
+using codec::GateState;
+
+// A keyspace in one shard.
+struct GatedPlace {
+  Replica* replica = nullptr;
+  model::KeyspaceId keyspace;
+  std::string position = {};
+
+  [[nodiscard]] std::string set(const codec::GateOrder& order) const {
+    return replica->apply({}, {codec::set_gate_command(keyspace, position, order)}).at(0);
+  }
+  void expect_set(const codec::GateOrder& order) const { EXPECT_TRUE(set(order).starts_with('[')); }
+  [[nodiscard]] std::string run(Operation operation) const {
+    operation.keyspace = keyspace;
+    return replica->run(operation);
+  }
+  [[nodiscard]] std::string read(Operation operation) const {
+    operation.keyspace = keyspace;
+    return replica->read(operation);
+  }
+};
+
+struct CopiedPage {
+  std::string cursor;
+  std::vector<std::pair<std::string, std::string>> pieces;
+};
+
+// None: the gate refuses.
+inline std::optional<CopiedPage> read_page(const GatedPlace& from, const codec::PiecesWish& wish) {
+  std::string results;
+  EXPECT_TRUE(from.replica->machine()
+                  .read(codec::pieces_of_command(from.keyspace, from.position, wish), results)
+                  .has_value());
+  const std::optional<codec::PiecePage> page = codec::read_piece_page(results);
+  if (!page.has_value()) {
+    return std::nullopt;
+  }
+  CopiedPage copied{.cursor = std::string(page->cursor), .pieces = {}};
+  for (const codec::Piece& piece : page->pieces) {
+    copied.pieces.emplace_back(piece.key, piece.content);
+  }
+  return copied;
+}
+
+inline std::string put_one(const GatedPlace& to, std::uint64_t epoch,
+                           const std::pair<std::string, std::string>& piece) {
+  return to.run(codec::put_piece_operation(to.keyspace, epoch, {piece.first, piece.second}));
+}
+
+}  // namespace ostraka::kv::testing

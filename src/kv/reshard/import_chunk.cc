@@ -1,0 +1,157 @@
+// A piece becomes part of a keyspace that is being filled.
+#include "kv/types/collection/collection.h"
+#include "kv/reshard/migration_chunks.h"
+#include "kv/apply/operations.h"
+
+#include <string>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+bool holds_rows(const Slot& slot) {
+  return slot.present && slot.type != 0 && is_spread(slot.value);
+}
+
+// Its functions say whether the piece is well formed.
+class PieceTaker {
+ public:
+  PieceTaker(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index)
+      : keys_(keys), state_(keys.state()), operation_(operation), index_(index) {}
+
+  [[nodiscard]] base::Result<bool> take() {
+    base::Reader in(operation_.value);
+    const auto kind = static_cast<PieceKind>(in.u8());
+    if (!in.ok()) {
+      return false;
+    }
+    switch (kind) {
+      case PieceKind::absent:
+        keys_.remove(keys_.overwrite(operation_.keyspace, operation_.key));
+        return true;
+      case PieceKind::record:
+      case PieceKind::anew:
+        return take_record(in, kind == PieceKind::anew);
+      case PieceKind::rows:
+        return take_rows(in);
+      case PieceKind::more:
+        return take_more(in);
+    }
+    return false;
+  }
+
+ private:
+  [[nodiscard]] base::Result<bool> take_record(base::Reader& in, bool is_anew) {
+    const std::uint8_t type = in.u8();
+    const std::int64_t deadline_ms = in.i64();
+    const base::ByteView value = in.rest();
+    if (!in.ok() || type > static_cast<std::uint8_t>(codec::DataType::stream)) {
+      return false;
+    }
+    if (type != 0 && is_spread(value)) {
+      return take_root({.value = value, .deadline_ms = deadline_ms, .type = type}, is_anew);
+    }
+    if (type != 0 && !packed::check(value).has_value()) {
+      return false;
+    }
+    Slot& slot = keys_.overwrite(operation_.keyspace, operation_.key);
+    keys_.release(slot);
+    slot.type = type;
+    slot.value.assign(value);
+    keys_.written(slot, index_, deadline_ms);
+    return true;
+  }
+
+  // Its identity is one of this shard, and its rows lie with its key: nothing says that it was ever
+  // renamed.
+  [[nodiscard]] base::Result<bool> take_root(const Live& given, bool is_anew) {
+    base::Result<Root> root = decode_root(given.value);
+    if (!root.has_value()) {
+      return false;
+    }
+    OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation_.keyspace, operation_.key));
+    root->home = base::ByteView(slot->key).substr(versioned::kKeyPrefixBytes);
+    if (!is_anew && holds_rows(*slot)) {
+      OSTRAKA_ASSIGN(const Root own, decode_root(slot->value));
+      root->serial = own.serial;
+    } else {
+      keys_.release(*slot);
+      root->serial = state_.next_serial();
+      state_.orphans.note_rows();
+      std::string rows;
+      append_rows_of(rows, slot->key, *root);
+      state_.buffer.elements.fence(rows);
+    }
+    slot->type = given.type;
+    encode_root(*root, slot->value);
+    keys_.written(*slot, index_, given.deadline_ms);
+    return true;
+  }
+
+  [[nodiscard]] base::Result<bool> take_rows(base::Reader& in) {
+    OSTRAKA_ASSIGN(const Slot* const slot, keys_.edit(operation_.keyspace, operation_.key));
+    if (!holds_rows(*slot)) {
+      return true;  // the collection has come to the key since, and will go as a whole
+    }
+    OSTRAKA_ASSIGN(const Root root, decode_root(slot->value));
+    std::string row;
+    append_rows_of(row, slot->key, root);
+    const std::size_t common = row.size();
+    while (in.remaining() > 0) {
+      const base::ByteView element = in.bytes();
+      const bool is_there = in.u8() != 0;
+      const base::ByteView value = in.bytes();
+      if (!in.ok() || element.empty() || static_cast<Part>(element.front()) < Part::members ||
+          static_cast<Part>(element.front()) > Part::beside) {
+        return false;
+      }
+      row.resize(common);
+      row.append(element);
+      is_there ? state_.buffer.elements.put(row, value) : state_.buffer.elements.remove(row);
+    }
+    return true;
+  }
+
+  [[nodiscard]] base::Result<bool> take_more(base::Reader& in) {
+    const std::uint64_t offset = in.varint();
+    if (!in.ok() || offset > kValueBytesMax || in.remaining() > kValueBytesMax - offset) {
+      return false;
+    }
+    OSTRAKA_ASSIGN(Slot* const slot, keys_.edit(operation_.keyspace, operation_.key));
+    if (slot->present && slot->type == 0 && offset <= slot->value.size()) {
+      slot->value.resize(offset);
+      slot->value.append(in.rest());
+      keys_.written(*slot, index_, slot->deadline_ms);
+    }
+    return true;
+  }
+
+  LiveKeys& keys_;
+  ShardState& state_;
+  const codec::Operation& operation_;
+  const model::LogIndex index_;
+};
+
+}  // namespace
+
+base::Status put_piece(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
+                       codec::ResultWriter& out) {
+  ShardState& state = keys.state();
+  const Gate* const gate = state.gates.find(operation.keyspace);
+  if (gate == nullptr || gate->state != codec::GateState::filling ||
+      gate->epoch != static_cast<std::uint64_t>(operation.number)) {
+    out.nil();
+    return {};
+  }
+  // Nobody is told, and it happens before all deadlines: the source may yet take one away.
+  const ShardState::Observers observers = state.begin_trying();
+  const base::WallTime present = std::exchange(state.meta.applied.log_time, base::WallTime());
+  const base::Result<bool> is_taken = PieceTaker(keys, operation, index).take();
+  state.meta.applied.log_time = present;
+  state.end_trying(observers);
+  OSTRAKA_TRY(is_taken);
+  *is_taken ? out.ok() : out.failure(codec::Failure::bad_arguments);
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,56 @@
+#include "kv/reshard/split.h"
+
+#include "base/assert.h"
+#include "kv/state/shard_part.h"
+
+#include <optional>
+
+namespace ostraka::kv {
+
+bool split_shard(ShardState& state, const codec::ShardSplit& split, model::LogIndex index) {
+  const std::optional<model::ShardBounds>& present = state.meta.extent.bounds();
+  const bool is_late =
+      split.epoch != model::Epoch() && present.has_value() && split.epoch != present->epoch;
+  // Who has sealed the shard knows it by its bounds.
+  if (!present.has_value() || is_late || state.claims.seal().has_value() ||
+      state.meta.extent.frozen() || split.at <= present->lower ||
+      (!present->upper.empty() && split.at >= present->upper) || split.child == state.shard ||
+      split.child <= model::kHomeShard) {
+    return false;
+  }
+  if (!state.gates.allows_split()) {
+    return false;
+  }
+  // Keys of the child that wait for the engine go in front of its records: later this shard does
+  // not know them any more, and a flush would forget them.
+  state.emit_pending();
+  NewShard child{.id = split.child,
+                 .bounds = *present,
+                 .members = state.meta.applied.configuration,
+                 .index = index};
+  child.bounds.lower = split.at;
+  child.bounds.epoch = model::Epoch(present->epoch.value() + 1);
+  for (const ShardPart* part : shard_parts(PartOrder::split)) {
+    part->split(state, child);
+  }
+  return true;
+}
+
+void put_successor(ShardState& state, model::ShardId successor,
+                   const std::shared_ptr<const model::Configuration>& members) {
+  OSTRAKA_ASSERT(state.meta.extent.bounds().has_value(), "only a key range is handed over");
+  state.emit_pending();
+  for (const port::FamilyRange& range : snapshot_ranges({.shard = state.shard})) {
+    state.buffer.batch->remove_range(range.family, range.lower, range.upper);
+  }
+  NewShard heir{.id = successor,
+                .bounds = *state.meta.extent.bounds(),
+                .members = members,
+                .index = state.meta.applied.index};
+  heir.bounds.epoch = heir.bounds.epoch.next();
+  for (const ShardPart* part : shard_parts(PartOrder::recover)) {
+    part->recover(state, heir);
+  }
+}
+
+}  // namespace ostraka::kv

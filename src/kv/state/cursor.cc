@@ -1,0 +1,135 @@
+#include "kv/state/cursor.h"
+
+#include "base/assert.h"
+#include "kv/state/lifetime.h"
+#include "versioned/record.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Whether a walk meets `a` behind `b`.
+struct Later {
+  bool forward;
+  bool operator()(const Slot* a, const Slot* b) const {
+    return forward ? a->key > b->key : a->key < b->key;
+  }
+};
+
+}  // namespace
+
+void Cursor::seek_forward(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper,
+                          Gaps gaps) {
+  forward_ = true;
+  seek(keyspace, lower, upper, gaps);
+  engine_->seek_first();
+  settle();
+}
+
+void Cursor::seek_reverse(model::KeyspaceId keyspace, base::ByteView lower, base::ByteView upper) {
+  forward_ = false;
+  seek(keyspace, lower, upper, Gaps::passed);
+  engine_->seek_last();
+  settle();
+}
+
+void Cursor::seek(model::KeyspaceId keyspace, base::ByteView from, base::ByteView to, Gaps gaps) {
+  const versioned::KeyPrefix prefix = state_.prefix(keyspace);
+  const auto [lower, upper] = state_.meta.extent.clamp(from, to);
+  port::FamilyRange range{
+      .family = port::Family::data, .lower = {}, .upper = {}, .shows_gaps = gaps == Gaps::shown};
+  versioned::append_key(range.lower, prefix, lower);
+  if (upper.empty()) {
+    versioned::append_prefix_end(range.upper, prefix);
+  } else {
+    versioned::append_key(range.upper, prefix, upper);
+  }
+  Pending::visible({&state_.buffer.pending, &state_.buffer.leaving, &state_.buffer.below_trial},
+                   range.lower, range.upper, slots_);
+  std::ranges::make_heap(slots_, Later{forward_});
+  if (state_.buffer.engine_is_void()) {
+    range.upper = range.lower;
+  }
+  engine_ = state_.engine.iterate(range);
+}
+
+const Slot* Cursor::pending_slot() const { return slots_.empty() ? nullptr : slots_.front(); }
+
+void Cursor::step_pending() {
+  std::ranges::pop_heap(slots_, Later{forward_});
+  slots_.pop_back();
+}
+
+void Cursor::step_engine() { forward_ ? engine_->next() : engine_->prev(); }
+
+// Decides where the next key is; passes over keys that a pending write removes.
+void Cursor::settle() {
+  for (;;) {
+    const Slot* slot = pending_slot();
+    if (slot == nullptr) {
+      source_ = engine_->valid() ? Source::engine : Source::none;
+      return;
+    }
+    const int order = engine_->valid() ? engine_->key().compare(slot->key) : (forward_ ? 1 : -1);
+    if (order != 0 && (order < 0) == forward_) {
+      source_ = Source::engine;
+      return;
+    }
+    source_ = order == 0 ? Source::both : Source::pending;
+    if (slot->present) {
+      return;
+    }
+    if (order == 0) {
+      step_engine();
+    }
+    step_pending();
+  }
+}
+
+void Cursor::advance() {
+  OSTRAKA_ASSERT(valid(), "moved a cursor that stands on nothing");
+  if (source_ == Source::engine || source_ == Source::both) {
+    step_engine();
+  }
+  if (source_ == Source::pending || source_ == Source::both) {
+    step_pending();
+  }
+  settle();
+}
+
+base::ByteView Cursor::position() const {
+  const base::ByteView stored =
+      source_ == Source::engine ? engine_->key() : base::ByteView(pending_slot()->key);
+  return stored.substr(versioned::kKeyPrefixBytes);
+}
+
+base::Result<bool> Cursor::read(Live& live) const {
+  if (source_ == Source::engine && engine_->is_gap()) {
+    live = {};
+    return false;
+  }
+  if (source_ == Source::engine) {
+    OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(engine_->value()));
+    live = {.value = record.value,
+            .deadline_ms = record.header.deadline_ms,
+            .version = record.header.version.high,
+            .type = record.header.type};
+  } else {
+    const Slot* slot = pending_slot();
+    live = {.value = slot->value,
+            .deadline_ms = slot->deadline_ms,
+            .version = slot->version,
+            .type = slot->type};
+  }
+  return !state_.expired(lifetime_of(live).end_ms);
+}
+
+void Cursor::release() {
+  source_ = Source::none;
+  slots_.clear();
+  engine_.reset();
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,210 @@
+#include "kv/state/extent.h"
+
+#include "base/planted_bug.h"
+#include "codec/types/collection.h"
+#include "codec/txn/transaction.h"
+#include "kv/mvcc/old_version_key.h"
+#include "versioned/key.h"
+#include "versioned/terminated.h"
+
+#include <algorithm>
+
+namespace ostraka::kv {
+namespace {
+
+using codec::OpCode;
+
+// Appends the stored keys of all generations of [first, last], of which there may be none.
+void append_whole(model::KeyspaceId first, model::KeyspaceId last,
+                  std::vector<std::pair<std::string, std::string>>& out) {
+  if (first > last) {
+    return;
+  }
+  auto& [lower, upper] = out.emplace_back();
+  versioned::append_prefix(lower, {.keyspace = first});
+  versioned::append_prefix_end(upper, {.keyspace = last, .generation = ~std::uint32_t{0}});
+}
+
+constexpr model::KeyspaceId kWholeLast{model::kPartitionedFirst.value() - 1};
+
+// What is about the shard, and the ends of transactions. The home shard decides those of others
+// under the name of database 0, wherever that is.
+bool passes_gates(const codec::Operation& operation) {
+  const OpCode code = operation.code;
+  if (code == OpCode::seal) {
+    return (operation.flags & codec::kSealEnds) != 0;
+  }
+  return codec::has_no_key(code) || codec::is_about_shard(code) || code == OpCode::put_piece ||
+         code == OpCode::release || code == OpCode::settle || code == OpCode::forget ||
+         code == OpCode::has_turn ||
+         (code == OpCode::commit && !model::is_partitioned(operation.keyspace));
+}
+
+}  // namespace
+
+Extent::Extent(const StateMachineOptions& options) : options_(options) { set_barred({}); }
+
+void Extent::set_barred(std::vector<model::KeyspaceId> barred) {
+  barred_ = std::move(barred);
+  const model::KeyspaceId last = std::min(options_.keyspace_last, kWholeLast);
+  const bool has_usual =
+      !options_.learns_bounds && options_.keyspace_first <= last && barred_.empty();
+  usual_first_ = options_.keyspace_first.value();
+  usual_count_ = has_usual ? last.value() - usual_first_ + 1 : 0;
+}
+
+bool Extent::is_barred(model::KeyspaceId keyspace) const {
+  return std::ranges::find(barred_, keyspace) != barred_.end();
+}
+
+bool Extent::meets_gate(const codec::Operation& operation) const {
+  return (is_barred(operation.keyspace) || is_barred(operation.keyspace2)) &&
+         !passes_gates(operation);
+}
+
+codec::Failure Extent::refusal_of(std::span<const codec::Operation> command) const {
+  return std::ranges::any_of(command, [this](const auto& each) { return meets_gate(each); })
+             ? codec::Failure::gate_closed
+             : codec::Failure::wrong_shard;
+}
+
+bool Extent::holds_whole(model::KeyspaceId keyspace) const {
+  return keyspace >= options_.keyspace_first && keyspace <= options_.keyspace_last &&
+         !model::is_partitioned(keyspace);
+}
+
+bool Extent::holds_part_of(model::KeyspaceId keyspace) const {
+  return options_.learns_bounds ? bounds_.has_value() && !frozen_ && keyspace == bounds_->keyspace
+                                : holds_whole(keyspace);
+}
+
+bool Extent::holds(model::KeyspaceId keyspace, base::ByteView position) const {
+  return holds_part_of(keyspace) && (!bounds_.has_value() || bounds_->holds(position));
+}
+
+bool Extent::holds_key(base::ByteView key) const {
+  if (planted(base::PlantedBug::kv_lower_bound_only)) {
+    std::string position;
+    codec::append_position(position, bounds_->partition, key);
+    return position >= bounds_->lower;
+  }
+  if (!by_slot_) {
+    return bounds_->holds(key);
+  }
+  std::string position;
+  append_position(position, key);
+  return bounds_->holds(position);
+}
+
+bool Extent::holds_in_detail(const codec::Operation& operation) const {
+  if (codec::has_no_key(operation.code) || operation.code == OpCode::script_done) {
+    return true;  // of no keyspace, or its commands are judged one by one
+  }
+  return (barred_.empty() || !meets_gate(operation)) && holds_part_of(operation.keyspace) &&
+         (operation.keyspace2.is_none() || holds_part_of(operation.keyspace2)) &&
+         (!bounds_.has_value() || holds_positions(operation));
+}
+
+bool Extent::holds_positions(const codec::Operation& operation) const {
+  if (operation.code == OpCode::random_key || operation.code == OpCode::flush_keyspace) {
+    return true;  // of the shard's own keys
+  }
+  if (operation.code == OpCode::scan || operation.code == OpCode::count ||
+      codec::is_about_shard(operation.code)) {
+    return bounds_->holds(operation.key);
+  }
+  if (operation.code == OpCode::scan_reverse) {  // begins below key2
+    const std::string& upper = bounds_->upper;
+    return operation.key2.empty()
+               ? upper.empty()
+               : operation.key2 > bounds_->lower && (upper.empty() || operation.key2 <= upper);
+  }
+  return codec::visit_keys(
+      operation, [this](model::KeyspaceId, base::ByteView key) { return holds_key(key); });
+}
+
+std::pair<base::ByteView, base::ByteView> Extent::clamp(base::ByteView lower,
+                                                        base::ByteView upper) const {
+  if (!bounds_.has_value()) {
+    return {lower, upper};
+  }
+  const base::ByteView last = bounds_->upper;
+  const bool ends_here = last.empty() || (!upper.empty() && upper < last);
+  return {std::max(lower, base::ByteView(bounds_->lower)), ends_here ? upper : last};
+}
+
+base::ByteView Extent::behind(base::ByteView end) const {
+  if (!bounds_.has_value() || planted(base::PlantedBug::kv_walk_ends_with_shard)) {
+    return {};
+  }
+  const base::ByteView upper = bounds_->upper;
+  return end.empty() || upper < end ? upper : base::ByteView();
+}
+
+base::ByteView Extent::below(base::ByteView begin) const {
+  if (!bounds_.has_value() || planted(base::PlantedBug::kv_walk_ends_with_shard)) {
+    return {};
+  }
+  const base::ByteView lower = bounds_->lower;
+  return begin < lower ? lower : base::ByteView();
+}
+
+std::vector<std::pair<std::string, std::string>> Extent::stored() const {
+  std::vector<std::pair<std::string, std::string>> intervals;
+  if (absorbed_) {
+    return intervals;
+  }
+  if (bounds_.has_value()) {
+    intervals.push_back(stored_interval(*bounds_));
+  } else if (!options_.learns_bounds) {
+    append_whole(options_.keyspace_first, std::min(options_.keyspace_last, kWholeLast), intervals);
+    append_whole(std::max(options_.keyspace_first, model::kPartitionedEnd), options_.keyspace_last,
+                 intervals);
+  }
+  return intervals;
+}
+
+std::vector<std::pair<std::string, std::string>> Extent::stored_elements() const {
+  std::vector<std::pair<std::string, std::string>> intervals = stored();
+  if (bounds_.has_value() && !intervals.empty()) {
+    return {element_interval(*bounds_)};
+  }
+  return intervals;  // whole keyspaces, whatever their rows begin with
+}
+
+std::vector<std::pair<std::string, std::string>> Extent::stored_formers() const {
+  if (bounds_.has_value() && !absorbed_) {
+    return {former_interval(Former::record, *bounds_), former_interval(Former::element, *bounds_)};
+  }
+  return stored();
+}
+
+std::pair<std::string, std::string> stored_interval(const model::ShardBounds& bounds) {
+  std::pair<std::string, std::string> interval;
+  const versioned::KeyPrefix prefix{.keyspace = bounds.keyspace};
+  versioned::append_key(interval.first, prefix, bounds.lower);
+  if (bounds.upper.empty()) {
+    versioned::append_prefix_end(interval.second, prefix);
+  } else {
+    versioned::append_key(interval.second, prefix, bounds.upper);
+  }
+  return interval;
+}
+
+// Terminated positions are in the order of positions; without their end they are what those that
+// follow begin with, or are behind.
+std::pair<std::string, std::string> element_interval(const model::ShardBounds& bounds) {
+  std::string prefix;
+  versioned::append_prefix(prefix, {.keyspace = bounds.keyspace});
+  const auto bound = [&prefix](base::ByteView position) {
+    constexpr std::size_t kTerminatorBytes = 2;
+    std::string row = prefix + kElementRow;
+    versioned::append_terminated(row, position);
+    row.resize(row.size() - kTerminatorBytes);
+    return row;
+  };
+  return {bound(bounds.lower),
+          bounds.upper.empty() ? prefix + static_cast<char>(kElementRow + 1) : bound(bounds.upper)};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,199 @@
+#include "kv/state/live_keys.h"
+
+#include "base/hash.h"
+#include "base/planted_bug.h"
+#include "codec/types/collection.h"
+#include "kv/types/collection/collection.h"
+#include "kv/state/lifetime.h"
+#include "versioned/record.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Large values that are removed give their memory back before the batch ends.
+constexpr std::size_t kCapacityKept = std::size_t{1} << 16;
+
+}  // namespace
+
+void LiveKeys::select(model::KeyspaceId keyspace, base::ByteView key) {
+  key_.clear();
+  versioned::append_prefix(key_, state_.prefix(keyspace));
+  state_.meta.extent.append_position(key_, key);
+  hash_ = base::hash64(key_);
+}
+
+base::Result<bool> LiveKeys::load(CachedRecord& record) {
+  if (state_.buffer.cache.find(key_, hash_, record)) {
+    return true;
+  }
+  if (state_.buffer.engine_is_void()) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, key_, record_));
+  if (!present) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const versioned::Record stored, versioned::decode_record(record_));
+  record = {.value = stored.value,
+            .deadline_ms = stored.header.deadline_ms,
+            .version = stored.header.version.high,
+            .type = stored.header.type};
+  if (!state_.rests) {
+    state_.buffer.cache.put(key_, hash_, record);
+  }
+  return true;
+}
+
+base::Result<bool> LiveKeys::find(model::KeyspaceId keyspace, base::ByteView key, Live& live) {
+  select(keyspace, key);
+  const Slot* slot = state_.buffer.pending.find(key_, hash_);
+  if (slot == nullptr) {
+    slot = state_.buffer.find_older(key_, hash_);
+  }
+  if (slot != nullptr) {
+    live = {.value = slot->value,
+            .deadline_ms = slot->deadline_ms,
+            .version = slot->version,
+            .type = slot->type};
+    return is_live(*slot);
+  }
+  CachedRecord record;
+  OSTRAKA_ASSIGN(const bool present, load(record));
+  live = {.value = record.value,
+          .deadline_ms = record.deadline_ms,
+          .version = record.version,
+          .type = record.type};
+  return present && !state_.expired(lifetime_of(live).end_ms);
+}
+
+base::Result<Slot*> LiveKeys::slot_of(model::KeyspaceId keyspace, base::ByteView key) {
+  select(keyspace, key);
+  if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
+    return slot;
+  }
+  if (const Slot* leaving = state_.buffer.find_older(key_, hash_); leaving != nullptr) {
+    return &state_.buffer.pending.add_behind(*leaving);
+  }
+  CachedRecord record;
+  OSTRAKA_ASSIGN(const bool present, load(record));
+  Slot& slot = state_.buffer.pending.add(key_, hash_);
+  slot.present = present;
+  slot.stored_known = true;
+  slot.stored_present = present;
+  if (present) {
+    slot.value.assign(record.value);
+    slot.deadline_ms = record.deadline_ms;
+    const Lifetime lifetime = lifetime_of(record);
+    slot.end_ms = lifetime.end_ms;
+    slot.stored_due_ms = lifetime.due_ms;
+    slot.version = record.version;
+    slot.type = record.type;
+  }
+  return &slot;
+}
+
+base::Result<Slot*> LiveKeys::edit_keeping(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(Slot* const slot, slot_of(keyspace, key));
+  state_.buffer.former.may_change(*slot);
+  return slot;
+}
+
+Slot& LiveKeys::overwrite(model::KeyspaceId keyspace, base::ByteView key) {
+  if (state_.buffer.former.is_on()) [[unlikely]] {
+    const base::Result<Slot*> slot = edit_keeping(keyspace, key);
+    if (slot.has_value()) {
+      return **slot;
+    }
+    state_.buffer.former.fail(slot.error());
+  }
+  select(keyspace, key);
+  if (Slot* slot = state_.buffer.pending.find(key_, hash_); slot != nullptr) {
+    return *slot;
+  }
+  if (const Slot* leaving = state_.buffer.find_older(key_, hash_); leaving != nullptr) {
+    return state_.buffer.pending.add_behind(*leaving);
+  }
+  state_.orphans.doubt(state_.meta.applied.index.next());
+  return state_.buffer.pending.add(key_, hash_);
+}
+
+void LiveKeys::written(Slot& slot, model::LogIndex index, std::int64_t deadline_ms) {
+  const Lifetime lifetime =
+      lifetime_of(Live{.value = slot.value, .deadline_ms = deadline_ms, .type = slot.type});
+  if (state_.expired(lifetime.end_ms)) {
+    remove(slot);
+    return;
+  }
+  if (state_.changes.is_on()) [[unlikely]] {
+    note_change(slot, true);
+  }
+  if (!slot.dirty || !planted(base::PlantedBug::kv_version_of_first_write)) {
+    slot.version = index.value();
+  }
+  if (state_.buffer.former.is_on()) [[unlikely]] {
+    state_.buffer.former.has_changed(slot);
+  }
+  slot.present = true;
+  slot.dirty = true;
+  slot.emitted = false;
+  slot.deadline_ms = deadline_ms;
+  slot.end_ms = lifetime.end_ms;
+  if (lifetime.due_ms != 0) {
+    state_.deadline_min = std::min(state_.deadline_min, lifetime.due_ms);
+  }
+  state_.buffer.pending.note_change(slot);
+  state_.awaited.note(slot.key);
+  if (state_.gates.marks()) [[unlikely]] {
+    state_.gates.mark_record(slot.key);
+  }
+}
+
+void LiveKeys::release(const Slot& slot) {
+  if (slot.type == 0 || !slot.present || !is_spread(slot.value)) {
+    return;
+  }
+  if (const auto root = decode_root(slot.value); root.has_value()) {
+    std::string rows;
+    append_rows_of(rows, slot.key, *root);
+    state_.orphans.add(std::move(rows), state_.meta.applied.index.next());
+  }
+}
+
+void LiveKeys::note_change(const Slot& before, bool is_there) {
+  using Before = KeyChanges::Before;
+  const Before ended = before.end_ms == before.deadline_ms ? Before::expired : Before::emptied;
+  const Before was = is_live(before) ? Before::live : ended;
+  state_.changes.note(before.key, before.present ? was : Before::absent, is_there);
+}
+
+void LiveKeys::remove(Slot& slot) {
+  if (state_.changes.is_on()) [[unlikely]] {
+    note_change(slot, false);
+  }
+  if (state_.buffer.former.is_on()) [[unlikely]] {
+    state_.buffer.former.has_changed(slot);
+  }
+  release(slot);
+  state_.awaited.note(slot.key);  // consumers of a stream that is gone wait in vain
+  state_.note_removal(slot.hash);
+  slot.present = false;
+  slot.dirty = true;
+  slot.emitted = false;
+  slot.value.clear();
+  if (slot.value.capacity() > kCapacityKept) {
+    slot.value.shrink_to_fit();
+  }
+  slot.type = 0;
+  slot.deadline_ms = 0;
+  slot.end_ms = 0;
+  slot.version = 0;
+  state_.buffer.pending.note_change(slot);
+  if (state_.gates.marks() && !planted(base::PlantedBug::kv_change_unmarked)) [[unlikely]] {
+    state_.gates.mark_record(slot.key);
+  }
+}
+
+}  // namespace ostraka::kv

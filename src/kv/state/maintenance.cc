@@ -1,0 +1,324 @@
+#include "kv/state/maintenance.h"
+
+#include "codec/command/operation.h"
+#include "kv/state/lifetime.h"
+#include "kv/state/meta_record.h"
+#include "kv/mvcc/mvcc_view.h"
+#include "kv/state/stored_keys.h"
+#include "versioned/record.h"
+
+#include <algorithm>
+#include <limits>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace ostraka::kv {
+namespace {
+
+// Of keys that one call examines for the expiry index.
+constexpr std::size_t kIndexedBytesMax = std::size_t{1} << 20;
+// Of the expiry index, that one search for its first entry passes.
+constexpr std::size_t kGapsToFront = 2;
+// A gap costs about as much as to examine so many entries.
+constexpr std::size_t kEntriesOfGap = 64;
+
+struct DueKey {
+  model::KeyspaceId keyspace;
+  std::string key;
+  bool loses_fields = false;
+};
+
+// Hashes get equal shares of `fields_max`, so that a large one does not let the others wait.
+std::string removal_of(const std::vector<DueKey>& keys, std::size_t fields_max) {
+  const std::int64_t hashes = std::ranges::count_if(keys, &DueKey::loses_fields);
+  codec::CommandBuilder command;
+  for (const DueKey& due : keys) {
+    command.add({.code = codec::OpCode::remove_expired,
+                 .keyspace = due.keyspace,
+                 .number = due.loses_fields ? static_cast<std::int64_t>(fields_max) / hashes : 0,
+                 .key = due.key});
+  }
+  return command.take();
+}
+
+base::Result<std::int64_t> deadline_at(const port::EngineIterator& index) {
+  if (index.key().size() < kExpiryPrefixBytes) {
+    return base::fail(base::ErrorCode::corruption, "expiry index key");
+  }
+  return deadline_of(index.key());
+}
+
+}  // namespace
+
+std::unique_ptr<port::EngineIterator> Maintenance::walk_index(const std::string& from) const {
+  auto walk = state_.engine.iterate({.family = port::Family::expiry,
+                                     .lower = from,
+                                     .upper = shard_end(state_.shard),
+                                     .shows_gaps = true});
+  walk->seek_first();
+  return walk;
+}
+
+void Maintenance::note_indexed(std::int64_t deadline_ms) {
+  if (front_.empty()) {
+    expiry_key(front_, state_.shard, std::numeric_limits<std::int64_t>::min(), {});
+  } else if (deadline_ms <= deadline_of(front_)) {
+    expiry_key(front_, state_.shard, deadline_ms, {});
+  }
+}
+
+base::Status Maintenance::find_front() {
+  const auto it = walk_index(front_);
+  for (std::size_t gaps = 0; gaps < kGapsToFront && it->valid() && it->is_gap(); ++gaps) {
+    it->next();
+  }
+  OSTRAKA_TRY(it->status());
+  if (!it->valid()) {
+    expiry_key(front_, state_.shard, std::numeric_limits<std::int64_t>::max(), {});
+    return {};
+  }
+  OSTRAKA_TRY(deadline_at(*it));
+  front_ = it->key();
+  return {};
+}
+
+base::Result<Maintenance::Ending> Maintenance::ending_at(base::ByteView index_key) {
+  const base::ByteView stored = index_key.substr(kExpiryPrefixBytes);
+  OSTRAKA_ASSIGN(const versioned::StoredKey key, versioned::decode_key(stored));
+  if (key.prefix.generation != state_.keyspaces.generation(key.prefix.keyspace) ||
+      !state_.meta.extent.holds(key.prefix.keyspace, key.user_key)) {
+    return Ending::nothing;
+  }
+  OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, stored, record_));
+  if (!present) {
+    return Ending::nothing;
+  }
+  OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(record_));
+  const Lifetime lifetime = lifetime_of(record);
+  if (lifetime.due_ms != deadline_of(index_key)) {
+    return Ending::nothing;
+  }
+  return lifetime.due_ms == lifetime.end_ms ? Ending::key : Ending::fields;
+}
+
+// Stale entries count against the bound too, but are gone afterwards.
+base::Result<std::string> Maintenance::expired_command(base::WallTime now, std::size_t max) {
+  constexpr std::size_t kStalePerKey = 4;
+  constexpr std::size_t kFieldsPerKey = 4;
+  if (max == 0 || state_.claims.seal().has_value() || now.as_milliseconds() < state_.deadline_min) {
+    return std::string();
+  }
+  OSTRAKA_TRY(state_.write());  // the index is read from the engine
+  note_indexed(state_.buffer.take_first_indexed());
+  OSTRAKA_TRY(find_front());
+  state_.deadline_min = deadline_of(front_);
+  if (now.as_milliseconds() < state_.deadline_min) {
+    return std::string();
+  }
+  const std::size_t examined_max = max * kStalePerKey;
+  std::vector<DueKey> due;
+  const auto it = walk_index(std::max(front_, std::exchange(passed_over_, {})));
+  std::size_t examined = 0;
+  for (; it->valid() && due.size() < max && examined < examined_max; it->next()) {
+    OSTRAKA_ASSIGN(const std::int64_t deadline, deadline_at(*it));
+    if (deadline > now.as_milliseconds()) {
+      break;
+    }
+    examined += it->is_gap() ? kEntriesOfGap : 1;
+    if (it->is_gap()) {
+      continue;
+    }
+    OSTRAKA_ASSIGN(const Ending ending, ending_at(it->key()));
+    if (ending == Ending::nothing) {
+      batch_->remove(port::Family::expiry, it->key());
+      continue;
+    }
+    OSTRAKA_ASSIGN(const versioned::StoredKey key,
+                   versioned::decode_key(it->key().substr(kExpiryPrefixBytes)));
+    if (state_.claims.is_staged(state_.meta.extent.key_at(key.user_key)) ||
+        state_.meta.extent.is_barred(state_.keyspaces.seen_as(key.prefix.keyspace))) {
+      continue;  // it would be proposed again and again, in vain
+    }
+    due.push_back({.keyspace = state_.keyspaces.seen_as(key.prefix.keyspace),
+                   .key = std::string(state_.meta.extent.key_at(key.user_key)),
+                   .loses_fields = ending == Ending::fields});
+  }
+  OSTRAKA_TRY(it->status());
+  if (due.empty() && examined >= examined_max && it->valid()) {
+    passed_over_ = it->key();
+  }
+  OSTRAKA_TRY(write());
+  return due.empty() ? std::string() : removal_of(due, max * kFieldsPerKey);
+}
+
+// What waits for the engine goes on waiting when there is nothing to do: handed over here, it would
+// be a pause of the reactor at every call.
+base::Result<bool> Maintenance::collect_garbage(std::size_t max_keys) {
+  OSTRAKA_ASSIGN(const bool more_formers, past_.collect(*batch_));
+  OSTRAKA_TRY(write());
+  OSTRAKA_ASSIGN(const bool more_elements, collect_elements());
+  OSTRAKA_ASSIGN(const bool any, has_garbage());
+  if (!any) {
+    return more_elements || more_formers;
+  }
+  // It may belong to a generation that is collected now, or to a key whose entry is looked at.
+  OSTRAKA_TRY(state_.write());
+  OSTRAKA_TRY(collect_generations());
+  OSTRAKA_TRY(build_index(max_keys));
+  std::size_t budget = max_keys;
+  OSTRAKA_ASSIGN(const bool more, sweep_index(budget));
+  OSTRAKA_TRY(write());
+  return more || more_elements || more_formers || state_.meta.unindexed.has_value();
+}
+
+base::Result<bool> Maintenance::collect_elements() {
+  if (state_.buffer.is_writing()) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const bool is_due, elements_.is_due());
+  if (!is_due) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const bool more, elements_.collect(*batch_));
+  if (const base::Status written = write(); !written.has_value()) {
+    state_.orphans.reset();  // what was to be removed has to be found again
+    return std::unexpected(written.error());
+  }
+  return more;
+}
+
+// Entries and the position up to which there are all of them go to the engine together, so a
+// restart goes on there. What is written meanwhile has its entries by itself.
+base::Status Maintenance::build_index(std::size_t budget) {
+  if (!state_.meta.unindexed.has_value()) {
+    return {};
+  }
+  const auto [lower, upper] = stored_interval(*state_.meta.extent.bounds());
+  const auto it = state_.engine.iterate(
+      {.family = port::Family::data,
+       .lower = lower.substr(0, versioned::kKeyPrefixBytes) + *state_.meta.unindexed,
+       .upper = upper});
+  std::string entry;
+  std::size_t bytes = 0;  // large values lie apart, and are read from the disk
+  for (it->seek_first(); it->valid() && budget > 0 && bytes < kIndexedBytesMax;
+       it->next(), --budget) {
+    bytes += it->value().size();
+    OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(it->value()));
+    const std::int64_t deadline = lifetime_of(record).due_ms;
+    if (deadline != 0) {
+      expiry_key(entry, state_.shard, deadline, it->key());
+      batch_->put(port::Family::expiry, entry, {});
+      state_.deadline_min = std::min(state_.deadline_min, deadline);
+      note_indexed(deadline);
+    }
+  }
+  OSTRAKA_TRY(it->status());
+  const std::string key = meta_key(state_.shard, MetaKind::unindexed);
+  std::optional<std::string> next;
+  if (it->valid()) {
+    next = it->key().substr(versioned::kKeyPrefixBytes);
+    encode_unindexed(*next, record_);
+    batch_->put(port::Family::meta, key, record_);
+  } else {
+    batch_->remove(port::Family::meta, key);
+  }
+  OSTRAKA_TRY(write());  // refused: all of it again the next time
+  state_.meta.unindexed = std::move(next);
+  return {};
+}
+
+base::Result<std::vector<versioned::KeyPrefix>> Maintenance::old_generations() const {
+  std::vector<versioned::KeyPrefix> found;
+  for (const auto& [keyspace, state] : state_.keyspaces.all()) {
+    if (state.collected != state.generation) {
+      found.push_back({.keyspace = keyspace, .generation = state.generation});
+    }
+  }
+  if (found.empty() || !state_.past.is_kept()) {
+    return found;
+  }
+  OSTRAKA_ASSIGN(const Keyspaces first, keyspaces_at(state_.engine, state_.options,
+                                                     state_.keyspaces, state_.past.since()));
+  for (versioned::KeyPrefix& each : found) {
+    each.generation = first.generation(each.keyspace);
+  }
+  std::erase_if(found, [this](const versioned::KeyPrefix& each) {
+    return each.generation <= state_.keyspaces.all().at(each.keyspace).collected;
+  });
+  return found;
+}
+
+base::Result<bool> Maintenance::has_garbage() {
+  OSTRAKA_ASSIGN(const std::vector<versioned::KeyPrefix> generations, old_generations());
+  if (!generations.empty()) {
+    return true;
+  }
+  note_indexed(state_.buffer.take_first_indexed());
+  if (state_.expired(deadline_of(front_))) {
+    OSTRAKA_TRY(find_front());
+  }
+  return state_.expired(deadline_of(front_)) || !sweep_from_.empty() ||
+         state_.meta.unindexed.has_value();
+}
+
+// One removal for all keys of the old generations, however many: a walk through them would read
+// every large value.
+base::Status Maintenance::collect_generations() {
+  OSTRAKA_ASSIGN(const std::vector<versioned::KeyPrefix> generations, old_generations());
+  for (const versioned::KeyPrefix& first_left : generations) {
+    const model::KeyspaceId keyspace = first_left.keyspace;
+    const KeyspaceState& state = state_.keyspaces.all().at(keyspace);
+    for (const port::Family family : {port::Family::data, kElementFamily}) {
+      port::FamilyRange range{.family = family, .lower = {}, .upper = {}};
+      versioned::append_prefix(range.lower, {.keyspace = keyspace, .generation = state.collected});
+      versioned::append_prefix(range.upper, first_left);
+      const auto it = state_.engine.iterate(range);
+      it->seek_first();
+      if (it->valid()) {
+        batch_->remove_range(family, range.lower, range.upper);
+      }
+      OSTRAKA_TRY(it->status());
+    }
+    state_.keyspaces.set_collected(state_.shard, first_left, *batch_);
+  }
+  return {};
+}
+
+// Entries of keys that have expired but still wait for the leader's command are passed over.
+base::Result<bool> Maintenance::sweep_index(std::size_t& budget) {
+  note_indexed(state_.buffer.take_first_indexed());
+  const auto it = walk_index(std::max(front_, sweep_from_));
+  for (; it->valid(); it->next()) {
+    OSTRAKA_ASSIGN(const std::int64_t deadline, deadline_at(*it));
+    if (!state_.expired(deadline)) {
+      break;
+    }
+    if (budget == 0) {
+      sweep_from_.assign(it->key());
+      return true;
+    }
+    budget -= std::min(budget, it->is_gap() ? kEntriesOfGap : 1);
+    if (it->is_gap()) {
+      continue;
+    }
+    OSTRAKA_ASSIGN(const Ending ending, ending_at(it->key()));
+    if (ending == Ending::nothing) {
+      batch_->remove(port::Family::expiry, it->key());
+    }
+  }
+  OSTRAKA_TRY(it->status());
+  sweep_from_.clear();
+  return false;
+}
+
+base::Status Maintenance::write() {
+  if (batch_->empty()) {
+    return {};
+  }
+  base::Status status = state_.engine.write(*batch_);
+  batch_->clear();
+  return status;
+}
+
+}  // namespace ostraka::kv

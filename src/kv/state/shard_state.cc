@@ -1,0 +1,137 @@
+#include "kv/state/shard_state.h"
+
+#include "base/planted_bug.h"
+#include "kv/state/stored_keys.h"
+#include "kv/state/shard_part.h"
+
+#include <utility>
+
+namespace ostraka::kv {
+
+ShardState::ShardState(model::ShardId shard_in, port::Engine& engine_in, SessionLimits limits_in,
+                       StateMachineOptions options_in)
+    : shard(shard_in), engine(engine_in), limits(limits_in), options(std::move(options_in)) {}
+
+base::Status ShardState::load(Sessions* sessions) {
+  buffer.reset();
+  orphans.reset();
+  deadline_min = std::numeric_limits<std::int64_t>::min();
+  for (const ShardPart* part : shard_parts(PartOrder::load)) {
+    OSTRAKA_TRY(part->load(*this, sessions));
+  }
+  return {};
+}
+
+bool ShardState::is_over(std::int64_t deadline_ms) const {
+  if (planted(base::PlantedBug::kv_expiry_by_local_clock) && options.local_clock) {
+    return deadline_ms <= options.local_clock().as_milliseconds();
+  }
+  if (deadline_ms <= meta.applied.log_time.as_milliseconds()) {
+    return true;
+  }
+  met_overdue_ = met_overdue_ || (read_clock_ != nullptr &&
+                                  deadline_ms <= read_clock_->log_time().as_milliseconds());
+  return false;
+}
+
+ShardState::Observers ShardState::begin_trying() {
+  is_trying_ = true;
+  return {.clock = std::exchange(read_clock_, nullptr),
+          .is_reading = std::exchange(reading_, false),
+          .notes_changes = changes.exchange_on(false),
+          .keeps_former = buffer.former.exchange_on(false)};
+}
+
+void ShardState::end_trying(const Observers& observers) {
+  is_trying_ = false;
+  read_clock_ = observers.clock;
+  reading_ = observers.is_reading;
+  changes.exchange_on(observers.notes_changes);
+  buffer.former.exchange_on(observers.keeps_former);
+}
+
+void ShardState::keep_keyspaces() {
+  if (buffer.former.is_on()) {
+    buffer.former.note_keyspaces(formers_of_keyspaces(options.keyspace_first), keyspaces.encode());
+  }
+}
+
+void ShardState::note_removals() {
+  if (!is_trying_) {
+    removals_.fill(meta.applied.index.next().value() + meta.merge.version_offset);
+  }
+}
+
+// The removal stands in the batch behind what the engine refused before, and in front of whatever
+// is emitted later. What is leaving goes to the engine all the same, and before the batch.
+void ShardState::remove_all_keys() {
+  for (const auto& [lower, upper] : meta.extent.stored()) {
+    buffer.batch->remove_range(port::Family::data, lower, upper);
+  }
+  if (std::exchange(flush_copied_for, {}) == meta.applied.index.next() && past.is_kept()) {
+    orphans.note_rows();  // former records name them
+    orphans.doubt(meta.applied.index.next());
+  } else {
+    past.begin_anew();
+    for (const auto& [lower, upper] : meta.extent.stored_elements()) {
+      buffer.batch->remove_range(kElementFamily, lower, upper);
+    }
+  }
+  buffer.former.note_flush();
+  buffer.batch->remove_range(port::Family::expiry, shard_begin(shard), shard_end(shard));
+  buffer.note_all_keys_removed();
+}
+
+void ShardState::set_configuration(std::shared_ptr<const model::Configuration> configuration,
+                                   model::LogIndex index, base::ByteView encoded) {
+  meta.set_configuration(*buffer.batch, std::move(configuration), index, encoded);
+}
+
+void ShardState::set_bounds(model::ShardBounds bounds) {
+  meta.set_bounds(*buffer.batch, std::move(bounds));
+  changes.note_all();
+}
+
+void ShardState::set_merge(const MergeRecord& now) {
+  if (now != meta.merge) {
+    meta.set_merge(*buffer.batch, now);
+    changes.note_all();
+  }
+}
+
+void ShardState::let_go() {
+  meta.mark_absorbed();
+  buffer.clear_caches();
+  orphans.reset();  // rows there are the other shard's business
+}
+
+void ShardState::emit_pending() {
+  buffer.emit();
+  claims.emit(*buffer.batch);
+  past.emit(*buffer.batch, shard);
+  meta.emit_applied(*buffer.batch);
+}
+
+base::Status ShardState::write() {
+  OSTRAKA_TRY(buffer.check_epoch());
+  OSTRAKA_TRY(buffer.settle());
+  if (buffer.stored_index == meta.applied.index && buffer.batch->empty() &&
+      buffer.replies.empty()) {
+    return {};
+  }
+  emit_pending();
+  return buffer.write(meta.applied.index);
+}
+
+void ShardState::begin_write() {
+  emit_pending();
+  buffer.begin_write(meta.applied.index);
+}
+
+void ShardState::release_memory() {
+  if (write().has_value()) {  // after an error the writes stay buffered
+    buffer.release_memory();
+  }
+}
+
+}  // namespace ostraka::kv

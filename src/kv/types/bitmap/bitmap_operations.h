@@ -1,0 +1,47 @@
+// What operations on the bits of strings do and answer (codec/command/operation.h, from get_bit and set_bit
+// on).
+//
+// Errors are as in operations.h. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/state/live_keys.h"
+#include "model/ids.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+
+namespace ostraka::kv {
+
+class BitOperations {
+ public:
+  explicit BitOperations(LiveKeys& keys) : keys_(keys) {}
+
+  [[nodiscard]] static bool has(codec::OpCode code);
+  // In the entry at `index`, or a read.
+  [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
+                                     codec::ResultWriter& out);
+
+ private:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+
+  [[nodiscard]] base::Status read(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status set(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status combine(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status write_fields(const Operation& operation, Writer& out);
+  // A string of at least so many bytes to write into; null, with the answer written: the key has
+  // another type, or it would become too long. `grown`: it is to be written in any case.
+  [[nodiscard]] base::Result<Slot*> edit(const Operation& operation, std::uint64_t bytes,
+                                         bool& grown, Writer& out);
+  void written(Slot& slot) { keys_.written(slot, index_, slot.deadline_ms); }
+
+  LiveKeys& keys_;
+  model::LogIndex index_;
+  std::string items_;
+};
+
+}  // namespace ostraka::kv

@@ -1,0 +1,368 @@
+#include "kv/types/collection/collection.h"
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "versioned/key.h"
+#include "versioned/terminated.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+constexpr std::size_t kPlaceBytes = 8;
+
+bool is_counted(Part part) { return part == Part::members || part == Part::items; }
+
+bool is_placed(Part part) { return part == Part::members || part == Part::beside; }
+
+// Zero says "from the beginning" where a place is asked for.
+std::uint64_t place_of(base::ByteView name) {
+  return std::max<std::uint64_t>(base::hash64(name), 1);
+}
+
+void append_place(std::string& out, std::uint64_t place) {
+  char raw[kPlaceBytes];
+  versioned::put_u64_be(raw, place);
+  out.append(raw, sizeof raw);
+}
+
+void packed_key(std::string& out, Part part, base::ByteView key) {
+  out.assign(1, static_cast<char>(part));
+  out.append(key);
+}
+
+std::string behind(std::string rows, Part part) {
+  rows.push_back(static_cast<char>(static_cast<std::uint8_t>(part) + 1));
+  return rows;
+}
+
+}  // namespace
+
+base::Result<Root> decode_root(base::ByteView record) {
+  base::Reader in(record);
+  const std::uint8_t form = in.u8();
+  Root root;
+  root.attributes = in.bytes();
+  root.size = in.varint();
+  const base::ByteView serial = in.raw(versioned::kVersionBytes);
+  root.home = in.rest();
+  if (in.ok() && form != static_cast<std::uint8_t>(Form::spread)) {
+    return base::fail(base::ErrorCode::format_unknown, "form of a collection");
+  }
+  if (!in.ok()) {
+    return base::fail(base::ErrorCode::corruption, "record of a collection");
+  }
+  root.serial = versioned::read_version(serial.data());
+  return root;
+}
+
+void encode_root(const Root& root, std::string& record) {
+  record.clear();
+  base::Writer writer(record);
+  writer.u8(static_cast<std::uint8_t>(Form::spread));
+  writer.bytes(root.attributes);
+  writer.varint(root.size);
+  versioned::append_version(record, root.serial);
+  writer.raw(root.home);
+}
+
+void append_rows_of(std::string& out, base::ByteView stored_key, const Root& root) {
+  out.append(stored_key.substr(0, versioned::kKeyPrefixBytes));
+  out.push_back(kElementRow);
+  versioned::append_terminated(out, root.home);
+  versioned::append_version(out, root.serial);
+}
+
+base::Result<Collection::Found> Collection::open(model::KeyspaceId keyspace, base::ByteView key) {
+  Live live;
+  OSTRAKA_ASSIGN(const bool present, keys_.find(keyspace, key, live));
+  if (!present) {
+    return Found::absent;
+  }
+  if (live.type != static_cast<std::uint8_t>(type_)) {
+    return Found::other_type;
+  }
+  OSTRAKA_ASSIGN(const Found found, take(live.value));
+  if (!spread_) {
+    own_.assign(live.value);  // the next key that is looked at may take its place
+  }
+  return found;
+}
+
+// Requires that the key was just selected.
+base::Result<Collection::Found> Collection::take(base::ByteView record) {
+  spread_ = kv::is_spread(record);
+  if (!spread_) {
+    OSTRAKA_TRY(packed::check(record));
+    had_attributes_ = has_attributes(record);
+    return Found::present;
+  }
+  OSTRAKA_ASSIGN(const Root root, decode_root(record));
+  size_ = root.size;
+  serial_ = root.serial;
+  attributes_ = root.attributes;
+  had_attributes_ = !attributes_.empty();
+  home_ = root.home;
+  rows_.clear();
+  append_rows_of(rows_, keys_.selected(), root);
+  return Found::present;
+}
+
+base::Result<Collection::Found> Collection::edit(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(edited_, keys_.edit(keyspace, key));
+  if (!keys_.is_live(*edited_)) {
+    begin();
+    return Found::absent;
+  }
+  if (edited_->type != static_cast<std::uint8_t>(type_)) {
+    return Found::other_type;
+  }
+  deadline_ms_ = edited_->deadline_ms;
+  OSTRAKA_ASSIGN(const Found found, take(edited_->value));
+  slot_ = spread_ ? nullptr : edited_;
+  return found;
+}
+
+base::Status Collection::replace(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(edited_, keys_.edit(keyspace, key));
+  changed_ = keys_.is_live(*edited_);
+  begin();
+  return {};
+}
+
+void Collection::begin() {
+  anew_ = true;
+  spread_ = false;
+  packed::begin(own_);
+}
+
+void Collection::clear() {
+  changed_ = true;
+  slot_ = nullptr;
+  begin();
+}
+
+void Collection::commit(model::LogIndex index) {
+  if (!changed_) {
+    return;
+  }
+  changed_ = false;
+  if (size() == 0 && type_ != codec::DataType::stream) {
+    keys_.remove(*edited_);
+    return;
+  }
+  if (anew_) {
+    keys_.release(*edited_);
+    edited_->type = static_cast<std::uint8_t>(type_);
+  }
+  if (spread_) {
+    encode_root({.attributes = attributes_, .size = size_, .serial = serial_, .home = home_},
+                edited_->value);
+  } else if (slot_ == nullptr) {
+    edited_->value.swap(own_);
+  }
+  keys_.written(*edited_, index, deadline_ms_);
+}
+
+std::uint64_t Collection::size() const { return spread_ ? size_ : packed::members(body()); }
+
+base::ByteView Collection::attributes() const {
+  return spread_ ? base::ByteView(attributes_) : packed::attributes(body());
+}
+
+void Collection::set_attributes(base::ByteView attributes) {
+  changed_ = true;
+  if (spread_) {
+    attributes_ = attributes;
+  } else {
+    packed::set_attributes(body(), attributes);
+  }
+}
+
+void Collection::make_row(Part part, base::ByteView key) {
+  row_.assign(rows_);
+  row_.push_back(static_cast<char>(part));
+  if (is_placed(part)) {
+    append_place(row_, place_of(key));
+  }
+  row_.append(key);
+}
+
+base::Result<std::optional<base::ByteView>> Collection::find(Part part, base::ByteView key) {
+  if (!spread_) {
+    packed_key(key_, part, key);
+    return packed::find(body(), key_);
+  }
+  make_row(part, key);
+  OSTRAKA_ASSIGN(const bool present, keys_.state().buffer.elements.get(row_, value_));
+  return present ? std::optional<base::ByteView>(value_) : std::nullopt;
+}
+
+base::Result<bool> Collection::put(Part part, base::ByteView key, base::ByteView value) {
+  changed_ = true;
+  if (!spread_) {
+    return put_packed(part, key, value);
+  }
+  make_row(part, key);
+  bool is_new = true;
+  if (is_counted(part)) {
+    OSTRAKA_ASSIGN(const bool present, keys_.state().buffer.elements.get(row_, value_));
+    is_new = !present;
+    size_ += is_new ? 1 : 0;
+  }
+  keys_.state().buffer.elements.put(row_, value, is_new && is_counted(part));
+  return is_new;
+}
+
+void Collection::put_known(Part part, base::ByteView key, base::ByteView value, bool is_new) {
+  changed_ = true;
+  if (!spread_) {
+    put_packed(part, key, value);
+    return;
+  }
+  make_row(part, key);
+  size_ += is_new ? 1 : 0;
+  keys_.state().buffer.elements.put(row_, value, is_new);
+}
+
+bool Collection::put_packed(Part part, base::ByteView key, base::ByteView value) {
+  packed_key(key_, part, key);
+  const bool is_new = packed::put(body(), key_, value, is_counted(part));
+  if (packed::is_too_large(body())) {
+    spread();
+  }
+  return is_new;
+}
+
+base::Result<bool> Collection::add(Part part, base::ByteView key, base::ByteView value) {
+  OSTRAKA_ASSIGN(const auto present, find(part, key));
+  if (present.has_value()) {
+    return false;
+  }
+  if (!spread_) {
+    return put(part, key, value);
+  }
+  changed_ = true;
+  ++size_;
+  keys_.state().buffer.elements.put(row_, value, true);  // as find() made it
+  return true;
+}
+
+base::Result<bool> Collection::remove(Part part, base::ByteView key) {
+  if (!spread_) {
+    packed_key(key_, part, key);
+    const bool was_there = packed::remove(body(), key_, is_counted(part));
+    changed_ = changed_ || was_there;
+    return was_there;
+  }
+  make_row(part, key);
+  if (is_counted(part)) {
+    OSTRAKA_ASSIGN(const bool present, keys_.state().buffer.elements.get(row_, value_));
+    if (!present) {
+      return false;
+    }
+    --size_;
+  }
+  changed_ = true;
+  keys_.state().buffer.elements.remove(row_);
+  return true;
+}
+
+void Collection::remove_known(Part part, base::ByteView key) {
+  changed_ = true;
+  if (spread_) {
+    make_row(part, key);
+    keys_.state().buffer.elements.remove(row_);
+    --size_;
+  } else {
+    packed_key(key_, part, key);
+    packed::remove(body(), key_, true);
+  }
+}
+
+void Collection::spread() {
+  const std::string packed = std::move(body());
+  size_ = packed::members(packed);
+  attributes_ = packed::attributes(packed);
+  home_ = base::ByteView(edited_->key).substr(versioned::kKeyPrefixBytes);
+  serial_ = keys_.state().next_serial();
+  keys_.state().orphans.note_rows();
+  rows_.clear();
+  append_rows_of(rows_, edited_->key,
+                 {.attributes = {}, .size = 0, .serial = serial_, .home = home_});
+  keys_.state().buffer.elements.fence(rows_);
+  spread_ = true;
+  slot_ = nullptr;
+  std::vector<Element> elements;
+  packed::list(packed, elements);
+  for (const Element& element : elements) {
+    make_row(static_cast<Part>(element.key.front()), element.key.substr(1));
+    keys_.state().buffer.elements.put(row_, element.value);
+  }
+}
+
+ElementWalk::ElementWalk(const Collection& collection, Part part, Direction direction,
+                         base::ByteView lower, base::ByteView upper) {
+  if (!collection.spread_) {
+    skipped_ = 1;
+    packed::list(collection.body(), packed_);
+    std::erase_if(packed_, [&](const Element& element) {
+      const base::ByteView key = element.key.substr(1);
+      return element.key.front() != static_cast<char>(part) || key < lower ||
+             (!upper.empty() && key >= upper);
+    });
+    if (direction == Direction::forward) {
+      std::ranges::reverse(packed_);
+    }
+    return;
+  }
+  std::string first = collection.rows_;
+  first.push_back(static_cast<char>(part));
+  skipped_ = first.size() + (is_placed(part) ? kPlaceBytes : 0);
+  std::string last = first;
+  first.append(lower);
+  last.append(upper);
+  rows_ = collection.keys_.state().buffer.elements.walk(
+      {.lower = std::move(first),
+       .upper = upper.empty() ? behind(collection.rows_, part) : std::move(last),
+       .forward = direction == Direction::forward});
+}
+
+ElementWalk ElementWalk::members_from(const Collection& collection, std::uint64_t place,
+                                      Part part) {
+  std::string from;
+  if (collection.spread_) {
+    append_place(from, place);
+  }
+  return {collection, part, Direction::forward, from};
+}
+
+bool ElementWalk::valid() const { return rows_ != nullptr ? rows_->valid() : !packed_.empty(); }
+
+void ElementWalk::next() {
+  if (rows_ != nullptr) {
+    rows_->step();
+  } else {
+    packed_.pop_back();
+  }
+}
+
+base::ByteView ElementWalk::key() const {
+  return (rows_ != nullptr ? rows_->key() : packed_.back().key).substr(skipped_);
+}
+
+base::ByteView ElementWalk::value() const {
+  return rows_ != nullptr ? rows_->value() : packed_.back().value;
+}
+
+std::uint64_t ElementWalk::place() const {
+  return rows_ != nullptr ? versioned::get_u64_be(rows_->key().data() + skipped_ - kPlaceBytes) : 0;
+}
+
+base::Status ElementWalk::status() const {
+  return rows_ != nullptr ? rows_->status() : base::Status();
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,211 @@
+#include "kv/types/collection/element_garbage.h"
+
+#include "kv/types/collection/collection.h"
+#include "versioned/key.h"
+#include "versioned/record.h"
+#include "versioned/terminated.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace ostraka::kv {
+namespace {
+
+// Looked at in one step: a seek and two reads each.
+constexpr std::size_t kCollectionsPerStep = 32;
+// Rows that are removed one by one. One removal of a range costs later reads more than these do.
+constexpr std::size_t kSingleRemovals = 256;
+// Calls between two sweeps: about a minute of a leader, and at most one step in so many.
+constexpr std::uint64_t kPauseMin = 600;
+constexpr std::uint64_t kPausesPerStep = 16;
+
+constexpr char kBehindParts = '\xff';
+// In the place of a part: the moment by which the collection had no key any more.
+constexpr char kOrphanedBy = '\xfe';
+
+// Former rows, of whole keyspaces.
+bool is_behind_elements(base::ByteView row) {
+  return row.size() > versioned::kKeyPrefixBytes && row[versioned::kKeyPrefixBytes] > kElementRow;
+}
+
+// What the rows of this one's collection begin with, and the position in it.
+base::Result<base::ByteView> rows_of(base::ByteView row, std::string& position) {
+  base::ByteView rest = row.substr(std::min(row.size(), versioned::kKeyPrefixBytes + 1));
+  if (!versioned::take_terminated(rest, position) || rest.size() < versioned::kVersionBytes) {
+    return base::fail(base::ErrorCode::corruption, "row of a collection");
+  }
+  return row.substr(0, row.size() - rest.size() + versioned::kVersionBytes);
+}
+
+}  // namespace
+
+void ElementGarbage::reset() {
+  sweeping_ = false;
+  pause_ = 0;
+}
+
+// Most shards have no large collection, and then nobody has to look again.
+base::Result<bool> ElementGarbage::has_rows() const {
+  for (auto& [lower, upper] : state_.meta.extent.stored_elements()) {
+    const auto it = state_.engine.iterate(
+        {.family = kElementFamily, .lower = std::move(lower), .upper = std::move(upper)});
+    it->seek_first();
+    OSTRAKA_TRY(it->status());
+    if (it->valid()) {
+      return true;
+    }
+  }
+  return false;
+}
+
+base::Result<bool> ElementGarbage::is_due() {
+  if (has_known() || sweeping_) {
+    return true;
+  }
+  if (!state_.orphans.is_doubtful()) {
+    return false;
+  }
+  if (pause_ > 0) {
+    --pause_;
+    return false;
+  }
+  OSTRAKA_ASSIGN(const bool any, has_rows());
+  if (!any && state_.buffer.elements.is_idle()) {
+    state_.orphans.begin_look(state_.buffer.stored_index);
+    state_.orphans.end_look(false);
+  }
+  return any;
+}
+
+bool ElementGarbage::has_known() const {
+  const auto& known = state_.orphans.known();
+  return !known.empty() && known.front().left_at <= state_.buffer.stored_index;
+}
+
+base::Result<bool> ElementGarbage::collect(port::WriteBatch& batch) {
+  std::size_t budget = kCollectionsPerStep;
+  for (; budget > 0 && has_known(); --budget) {
+    const std::string rows = std::move(state_.orphans.known().front().rows);
+    state_.orphans.known().pop_front();
+    OSTRAKA_ASSIGN(const bool is_owned, has_owner(rows));
+    if (!is_owned) {
+      OSTRAKA_TRY(dispose(rows, batch));
+    }
+  }
+  if (!sweeping_ && pause_ == 0 && state_.orphans.is_doubtful()) {
+    state_.orphans.begin_look(state_.buffer.stored_index);
+    sweeping_ = true;
+    from_.clear();
+    met_any_ = false;
+    steps_ = 0;
+  }
+  if (sweeping_ && budget > 0) {
+    ++steps_;
+    OSTRAKA_TRY(sweep(budget, batch));
+  }
+  return sweeping_ || has_known();
+}
+
+base::Status ElementGarbage::sweep(std::size_t budget, port::WriteBatch& batch) {
+  for (auto& [lower, upper] : state_.meta.extent.stored_elements()) {
+    if (!upper.empty() && from_ >= upper) {
+      continue;
+    }
+    const auto it = state_.engine.iterate(
+        {.family = kElementFamily, .lower = std::max(lower, from_), .upper = upper});
+    for (it->seek_first(); it->valid(); --budget) {
+      if (budget == 0) {
+        from_ = it->key();
+        return {};
+      }
+      if (const base::ByteView row = it->key(); is_behind_elements(row)) {
+        std::string next;
+        versioned::append_prefix_end(next, versioned::decode_key(row)->prefix);
+        it->seek(next.empty() ? std::string(versioned::kKeyPrefixBytes + 1, '\xff') : next);
+        continue;
+      }
+      met_any_ = true;
+      OSTRAKA_ASSIGN(const base::ByteView found, rows_of(it->key(), position_));
+      std::string rows(found);
+      OSTRAKA_ASSIGN(const bool is_owned, has_owner(rows));
+      if (!is_owned) {
+        OSTRAKA_TRY(dispose(rows, batch));
+      }
+      rows.push_back(kBehindParts);
+      it->seek(rows);
+    }
+    OSTRAKA_TRY(it->status());
+  }
+  end_sweep();
+  return {};
+}
+
+void ElementGarbage::end_sweep() {
+  sweeping_ = false;
+  pause_ = std::max(kPauseMin, steps_ * kPausesPerStep);
+  state_.orphans.end_look(met_any_);
+}
+
+base::Result<bool> ElementGarbage::has_owner(base::ByteView rows) {
+  OSTRAKA_ASSIGN(const base::ByteView all, rows_of(rows, position_));
+  const versioned::Version serial =
+      versioned::read_version(all.data() + all.size() - versioned::kVersionBytes);
+  std::string owner;
+  const std::string owner_row = std::string(rows) + static_cast<char>(Part::owner);
+  OSTRAKA_ASSIGN(const bool was_renamed, state_.engine.get(kElementFamily, owner_row, owner));
+  const std::string key =
+      std::string(rows.substr(0, versioned::kKeyPrefixBytes)) + (was_renamed ? owner : position_);
+  OSTRAKA_ASSIGN(const bool present, state_.engine.get(port::Family::data, key, record_));
+  if (!present) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const versioned::Record record, versioned::decode_record(record_));
+  if (record.header.type == 0 || !is_spread(record.value)) {
+    return false;
+  }
+  OSTRAKA_ASSIGN(const Root root, decode_root(record.value));
+  return root.serial == serial && root.home == position_;
+}
+
+// A former record may name it, until the past begins behind the moment at which that was noticed.
+base::Status ElementGarbage::dispose(base::ByteView rows, port::WriteBatch& batch) {
+  const Past& past = state_.past;
+  if (!past.is_kept()) {
+    return remove(rows, batch);
+  }
+  const std::string mark = std::string(rows) + kOrphanedBy;
+  OSTRAKA_ASSIGN(const bool is_marked, state_.engine.get(kElementFamily, mark, record_));
+  if (is_marked && base::Reader(record_).i64() <= past.since()) {
+    return remove(rows, batch);
+  }
+  if (!is_marked) {
+    record_.clear();
+    base::Writer(record_).i64(past.now());
+    batch.put(kElementFamily, mark, record_);
+  }
+  state_.orphans.note_rows();
+  state_.orphans.doubt(state_.buffer.stored_index);
+  return {};
+}
+
+base::Status ElementGarbage::remove(base::ByteView rows, port::WriteBatch& batch) {
+  const std::string end = std::string(rows) + kBehindParts;
+  const auto it =
+      state_.engine.iterate({.family = kElementFamily, .lower = std::string(rows), .upper = end});
+  std::vector<std::string> single;
+  for (it->seek_first(); it->valid(); it->next()) {
+    if (single.size() == kSingleRemovals) {
+      batch.remove_range(kElementFamily, rows, end);
+      return {};
+    }
+    single.emplace_back(it->key());
+  }
+  OSTRAKA_TRY(it->status());
+  for (const std::string& row : single) {
+    batch.remove(kElementFamily, row);
+  }
+  return {};
+}
+
+}  // namespace ostraka::kv

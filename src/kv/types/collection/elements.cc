@@ -1,0 +1,180 @@
+#include "kv/types/collection/elements.h"
+
+#include "base/assert.h"
+
+#include <optional>
+
+namespace ostraka::kv {
+namespace {
+
+// What a waiting row takes besides key and value: a node of the map.
+constexpr std::size_t kNodeBytes = 128;
+
+// None: the layer has not written it.
+std::optional<bool> find_in(const RowWrites& writes, base::ByteView row, std::string& value) {
+  const auto found = writes.find(row);
+  if (found == writes.end()) {
+    return std::nullopt;
+  }
+  value.assign(found->second.value);
+  return found->second.present;
+}
+
+}  // namespace
+
+base::Result<bool> Elements::get(base::ByteView row, std::string& value) const {
+  if (const auto present = trial_ != nullptr ? find_in(*trial_, row, value) : std::nullopt) {
+    return *present;
+  }
+  if (const RowCache::Known known = cache_.find(row, value); known != RowCache::Known::nothing) {
+    return known == RowCache::Known::present;
+  }
+  return get_applied(row, value);
+}
+
+base::Result<bool> Elements::get_applied(base::ByteView row, std::string& value) const {
+  if (const auto present = find_in(pending_, row, value)) {
+    return *present;
+  }
+  if (const auto present = find_in(leaving_, row, value)) {
+    return *present;
+  }
+  if (engine_is_void_) {
+    return false;
+  }
+  return engine_.get(kElementFamily, row, value);
+}
+
+std::unique_ptr<RowWalk> Elements::walk(RowRange range, Kept kept) const {
+  OSTRAKA_ASSERT(!range.upper.empty(), "rows of one collection");
+  if (trial_ == nullptr) {
+    return kept == Kept::yes ? cache_.walk(std::move(range)) : walk_applied(range);
+  }
+  return walk_layer(*trial_, range, kept == Kept::yes ? cache_.walk(range) : walk_applied(range),
+                    walks_in_layers_);
+}
+
+std::unique_ptr<RowWalk> Elements::walk_applied(const RowRange& range) const {
+  auto rows =
+      walk_engine(engine_, kElementFamily,
+                  engine_is_void_ ? RowRange{.lower = range.upper, .upper = range.upper} : range);
+  rows = walk_layer(leaving_, range, std::move(rows), walks_in_layers_);
+  return walk_layer(pending_, range, std::move(rows), walks_in_layers_);
+}
+
+RowWrite& Elements::change(RowWrites::iterator found, base::ByteView row, base::ByteView value) {
+  if (found == top().end() || found->first != row) {
+    found = top().emplace_hint(found, std::string(row), RowWrite());
+    pending_bytes_ += row.size() + kNodeBytes;
+  }
+  RowWrite& write = found->second;
+  pending_bytes_ += value.size() - write.value.size();
+  write.value.assign(value);
+  write.emitted = false;
+  return write;
+}
+
+void Elements::keep_former(base::ByteView row, bool is_new) {
+  if (!former_.wants_element(row)) {
+    return;
+  }
+  std::string value;
+  const base::Result<bool> present = is_new ? false : get(row, value);
+  if (present.has_value()) {
+    former_.note_element(row, *present ? std::optional<base::ByteView>(value) : std::nullopt);
+  } else {
+    former_.fail(present.error());
+  }
+}
+
+void Elements::put(base::ByteView row, base::ByteView value, bool is_new) {
+  if (former_.is_on()) [[unlikely]] {
+    keep_former(row, is_new);
+  }
+  if (on_write) [[unlikely]] {
+    on_write(row);
+  }
+  const bool was_absent = (trial_ == nullptr && cache_.written(row, value)) || is_new;
+  const std::size_t before = top().size();
+  RowWrite& write = change(top().lower_bound(row), row, value);
+  write.present = true;
+  if (was_absent && top().size() > before) {
+    write.may_lie_below = false;
+  }
+}
+
+void Elements::remove(base::ByteView row) {
+  if (former_.is_on()) [[unlikely]] {
+    keep_former(row, false);
+  }
+  if (on_write) [[unlikely]] {
+    on_write(row);
+  }
+  if (trial_ == nullptr) {
+    cache_.written(row, std::nullopt);
+  }
+  // What nothing below has needs no mark.
+  const auto found = top().lower_bound(row);
+  if (found != top().end() && found->first == row && !found->second.may_lie_below &&
+      walks_in_layers_ == 0) {
+    pending_bytes_ -= row.size() + kNodeBytes + found->second.value.size();
+    top().erase(found);
+    return;
+  }
+  change(found, row, {}).present = false;
+}
+
+// In a shard that was emptied it lies among removed rows, and the engine goes through those beside
+// a walk until it meets something newer.
+void Elements::fence(const std::string& rows) {
+  if (former_.is_on()) [[unlikely]] {
+    former_.note_new_collection(rows);
+  }
+  remove(rows);
+  remove(rows + '\xff');
+}
+
+void Elements::emit(port::WriteBatch& batch) {
+  for (auto& [row, write] : pending_) {
+    if (write.emitted) {
+      continue;
+    }
+    if (write.present) {
+      batch.put(kElementFamily, row, write.value);
+    } else {
+      batch.remove(kElementFamily, row);
+    }
+    write.emitted = true;
+    write.may_lie_below = true;
+  }
+}
+
+void Elements::leave() {
+  OSTRAKA_ASSERT(leaving_.empty(), "one write at a time");
+  std::swap(pending_, leaving_);
+  pending_bytes_ = 0;
+}
+
+void Elements::clear_pending() {
+  pending_.clear();
+  pending_bytes_ = 0;
+}
+
+void Elements::clear() {
+  cache_.clear();
+  pending_.clear();
+  pending_bytes_ = 0;
+  leaving_.clear();
+}
+
+void Elements::begin_trial(Tried& tried) {
+  trial_ = &tried.writes_;
+  std::swap(pending_bytes_, tried.bytes_);
+}
+
+void Elements::end_trial(Tried& tried) {
+  trial_ = nullptr;
+  std::swap(pending_bytes_, tried.bytes_);
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,111 @@
+#include "kv/types/collection/live_members.h"
+
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+void LiveMembers::load_deadlines(base::Result<Found>& found) {
+  const auto summary = decode_summary(stored_.attributes());
+  if (!summary.has_value()) {
+    found = std::unexpected(summary.error());
+    return;
+  }
+  deadlines_.emplace(stored_, *summary);
+  // Not by expired(): a read would wait for the log because of fields that it does not ask for.
+  hides_some_ = summary->first_ms <= state_.log_time_of_read().as_milliseconds();
+}
+
+base::Result<bool> LiveMembers::is_over(base::ByteView name) {
+  OSTRAKA_ASSIGN(const std::int64_t deadline, deadlines_->find(name));
+  return state_.expired(deadline);
+}
+
+base::Result<std::uint64_t> LiveMembers::count_live() const {
+  const std::int64_t now = state_.meta.applied.log_time.as_milliseconds();
+  if (state_.is_reading()) {  // it has to hear of a field that is counted and over by its clock
+    OSTRAKA_ASSIGN(const std::int64_t next, deadlines_->first_behind(now));
+    static_cast<void>(state_.expired(next));
+  }
+  OSTRAKA_ASSIGN(const std::uint64_t expired, deadlines_->count_until(now));
+  if (expired >= stored_.size()) {
+    return base::fail(base::ErrorCode::corruption, "a hash that outlives its fields");
+  }
+  return stored_.size() - expired;
+}
+
+base::Status LiveMembers::settle_deadline(base::ByteView name, Deadline deadline) {
+  OSTRAKA_ASSIGN(const std::int64_t old, deadlines_->find(name));
+  if (state_.expired(old)) {
+    stored_.remove_known(Part::members, name);
+    state_.changes.note_expired_fields();
+  } else if (deadline == Deadline::kept) {
+    return {};
+  }
+  return deadlines_->change(name, old, 0);
+}
+
+base::Status LiveMembers::set_deadline(base::ByteView name, std::int64_t old_ms,
+                                       std::int64_t new_ms) {
+  if (!has_deadlines()) {
+    deadlines_.emplace(stored_, DeadlineSummary());
+  }
+  if (state_.expired(new_ms)) {
+    stored_.remove_known(Part::members, name);
+    state_.changes.note_past_deadline();
+    return deadlines_->change(name, old_ms, 0);
+  }
+  given_ += old_ms == 0 && new_ms != 0 ? 1 : 0;
+  return deadlines_->change(name, old_ms, new_ms);
+}
+
+base::Status LiveMembers::remove_expired(std::uint64_t count) {
+  if (!hides_some_) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(const std::vector<std::string> names,
+                 deadlines_->take_until(state_.meta.applied.log_time.as_milliseconds(), count));
+  for (const std::string& name : names) {
+    stored_.remove_known(Part::members, name);
+    state_.changes.note_expired_fields();
+  }
+  return {};
+}
+
+// Who gives deadlines removes more fields than will expire by them: so a hash does not grow for
+// ever when it is written faster than the leader's steps clear it.
+base::Status LiveMembers::finish_deadlines() {
+  OSTRAKA_TRY(remove_expired(2 * given_));
+  return deadlines_->finish();
+}
+
+MemberWalk::MemberWalk(const LiveMembers& members, std::uint64_t place, Deadlines use)
+    : ElementWalk(members_from(members.stored_, place)), state_(members.state_) {
+  if (use == Deadlines::to_tell ? members.has_deadlines() : members.hides_some_) {
+    beside_.emplace(members_from(members.stored_, place, Part::beside));
+    take_deadline();
+  }
+}
+
+void MemberWalk::take_deadline() {
+  deadline_ms_ = 0;
+  if (!valid() || !beside_->valid() || beside_->key() != key()) {
+    return;
+  }
+  if (const auto deadline = FieldDeadlines::at(*beside_); deadline.has_value()) {
+    deadline_ms_ = *deadline;
+  } else {
+    damage_ = std::unexpected(deadline.error());
+  }
+  beside_->next();
+}
+
+base::Status MemberWalk::status() const {
+  if (beside_.has_value()) {
+    OSTRAKA_TRY(damage_);
+    OSTRAKA_TRY(beside_->status());
+  }
+  return ElementWalk::status();
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,273 @@
+#include "kv/types/collection/row_cache.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Read at once: some twenty rows, which cost the engine as much again as to find the first.
+constexpr std::size_t kLoadedBytes = 1024;
+// Of larger rows a few, in up to so many bytes.
+constexpr std::size_t kLoadedRowsMin = 8;
+constexpr std::size_t kLoadedBytesMax = std::size_t{16} << 10;
+// A larger value stays where it is: to fetch it costs little beside its bytes.
+constexpr std::size_t kValueBytesMax = 4096;
+// Neighbours that fit into it become one; a page of twice as much becomes two.
+constexpr std::size_t kPageBytes = 2048;
+// Nodes of the map and of the page.
+constexpr std::size_t kStretchBytes = 224;
+// A longer walk goes on without pages: it would push out what short ones come back to.
+constexpr std::size_t kLoadsOfWalk = 8;
+constexpr std::size_t kLooksAtOnce = 1024;
+
+std::optional<base::ByteView> kept_of(base::ByteView value) {
+  return value.size() <= kValueBytesMax ? std::optional(value) : std::nullopt;
+}
+
+}  // namespace
+
+class RowCache::Walk final : public RowWalk {
+ public:
+  Walk(RowCache& cache, RowRange range) : cache_(cache), rest_(std::move(range)) { settle(); }
+
+  [[nodiscard]] bool valid() const override { return source_ ? source_->valid() : begin_ < end_; }
+  void step() override {
+    if (source_ != nullptr) {
+      source_->step();
+      return;
+    }
+    rest_.forward ? ++begin_ : --end_;
+    settle();
+  }
+  [[nodiscard]] base::ByteView key() const override {
+    return source_ ? source_->key() : page_->key(at());
+  }
+  [[nodiscard]] base::ByteView value() const override {
+    if (source_ != nullptr) {
+      return source_->value();
+    }
+    return page_->is_apart(at()) ? base::ByteView(apart_) : page_->value(at());
+  }
+  [[nodiscard]] base::Status status() const override {
+    return source_ ? source_->status() : status_;
+  }
+
+ private:
+  [[nodiscard]] std::size_t at() const { return rest_.forward ? begin_ : end_ - 1; }
+
+  void settle() {
+    while (status_.has_value() && source_ == nullptr && begin_ == end_ &&
+           rest_.lower < rest_.upper) {
+      status_ = turn_page();
+    }
+    if (begin_ < end_ && page_->is_apart(at())) {
+      status_ = fetch_value();
+      end_ = status_.has_value() ? end_ : begin_;
+    }
+  }
+
+  [[nodiscard]] base::Status fetch_value() {
+    OSTRAKA_ASSIGN(const bool present, cache_.source_.get_applied(page_->key(at()), apart_));
+    return present ? base::Status() : base::fail(base::ErrorCode::corruption, "a row is missing");
+  }
+
+  [[nodiscard]] base::Status turn_page() {
+    auto place = rest_.forward ? cache_.holding(rest_.lower) : cache_.reaching(rest_.upper);
+    if (place != cache_.stretches_.end()) {
+      place->second.used = true;
+    } else if (++loads_ > kLoadsOfWalk || !cache_.has_room()) {
+      source_ = cache_.source_.walk_applied(rest_);
+      return {};
+    } else {
+      OSTRAKA_ASSIGN(place, cache_.load(rest_));
+    }
+    const auto& [lower, stretch] = *place;
+    page_ = stretch.page;
+    begin_ = rest_.lower <= lower ? 0 : page_->count_before(rest_.lower);
+    end_ = rest_.upper >= stretch.upper ? page_->size() : page_->count_before(rest_.upper);
+    (rest_.forward ? rest_.lower : rest_.upper) = rest_.forward ? stretch.upper : lower;
+    return {};
+  }
+
+  RowCache& cache_;
+  RowRange rest_;  // behind the page
+  std::size_t loads_ = 0;
+  std::shared_ptr<const RowPage> page_;
+  std::size_t begin_ = 0;  // what is left of it
+  std::size_t end_ = 0;
+  std::string apart_;
+  std::unique_ptr<RowWalk> source_;  // where it goes on without pages
+  base::Status status_;
+};
+
+std::unique_ptr<RowWalk> RowCache::walk(RowRange range) {
+  return std::make_unique<Walk>(*this, std::move(range));
+}
+
+RowCache::Place RowCache::holding(base::ByteView row) {
+  auto place = stretches_.upper_bound(row);
+  return place != stretches_.begin() && row < (--place)->second.upper ? place : stretches_.end();
+}
+
+RowCache::Place RowCache::reaching(base::ByteView upper) {
+  auto place = stretches_.lower_bound(upper);
+  return place != stretches_.begin() && upper <= (--place)->second.upper ? place : stretches_.end();
+}
+
+RowCache::Known RowCache::find(base::ByteView row, std::string& value) {
+  const auto place = holding(row);
+  if (place == stretches_.end()) {
+    return Known::nothing;
+  }
+  const RowPage& page = *place->second.page;
+  const std::size_t at = page.count_before(row);
+  if (!page.has_at(at, row)) {
+    return Known::absent;
+  }
+  value.assign(page.value(at));
+  return page.is_apart(at) ? Known::nothing : Known::present;
+}
+
+bool RowCache::written(base::ByteView row, std::optional<base::ByteView> value) {
+  const auto place = holding(row);
+  if (place == stretches_.end()) {
+    return false;
+  }
+  // A walk stands on it, and `row` or `value` may be what that has given.
+  if (place->second.page.use_count() > 1) {
+    place->second.page = std::make_shared<RowPage>(*place->second.page);
+  }
+  RowPage& page = *place->second.page;
+  const std::size_t at = page.count_before(row);
+  const bool was_there = page.has_at(at, row);
+  if (was_there) {
+    value.has_value() ? page.set_value(at, kept_of(*value)) : page.erase(at);
+  } else if (value.has_value()) {
+    page.insert(at, row, kept_of(*value));
+  }
+  count(place);
+  if (page.bytes() > 2 * kPageBytes && page.size() > 1) {
+    halve(place);
+  } else if (!value.has_value()) {
+    join_neighbours(place);  // else the front of a queue would be a long row of empty pages
+  }
+  give_back();
+  return !was_there;
+}
+
+base::Result<RowCache::Place> RowCache::load(RowRange range) {
+  auto& [lower, upper, forward] = range;
+  const auto behind = stretches_.lower_bound(forward ? lower : upper);
+  if (forward && behind != stretches_.end() && behind->first < upper) {
+    upper = behind->first;
+  } else if (!forward && behind != stretches_.begin() && std::prev(behind)->second.upper > lower) {
+    lower = std::prev(behind)->second.upper;
+  }
+  auto page = std::make_shared<RowPage>();
+  const auto rows = source_.walk_applied(range);
+  for (std::size_t bytes = 0;
+       rows->valid() && bytes < (page->size() < kLoadedRowsMin ? kLoadedBytesMax : kLoadedBytes);
+       rows->step()) {
+    page->insert(forward ? page->size() : 0, rows->key(), kept_of(rows->value()));
+    bytes += rows->key().size() + rows->value().size();
+  }
+  OSTRAKA_TRY(rows->status());
+  if (rows->valid() && forward) {
+    upper = rows->key();
+  } else if (rows->valid()) {
+    lower = page->key(0);
+  }
+  const auto place = stretches_.emplace_hint(
+      behind, std::move(lower), Stretch{.upper = std::move(upper), .page = std::move(page)});
+  count(place);
+  return join_neighbours(place);
+}
+
+RowCache::Place RowCache::join_neighbours(Place place) {
+  join_next(place);
+  if (place == stretches_.begin()) {
+    return place;
+  }
+  const auto before = std::prev(place);
+  return join_next(before) ? before : place;
+}
+
+bool RowCache::join_next(Place place) {
+  const auto next = std::next(place);
+  if (next == stretches_.end() || next->first != place->second.upper) {
+    return false;
+  }
+  const RowPage& first = *place->second.page;
+  const RowPage& second = *next->second.page;
+  if (first.bytes() + second.bytes() > kPageBytes) {
+    return false;
+  }
+  auto both = std::make_shared<RowPage>(first);  // a walk may stand on either
+  both->append(second, 0, second.size());
+  place->second.page = std::move(both);
+  place->second.upper = std::move(next->second.upper);
+  place->second.used = place->second.used || next->second.used;
+  erase(next);
+  count(place);
+  return true;
+}
+
+void RowCache::halve(Place place) {
+  Stretch& first = place->second;
+  const auto whole = std::exchange(first.page, std::make_shared<RowPage>());
+  const std::size_t middle = whole->size() / 2;
+  Stretch second{.upper = std::exchange(first.upper, std::string(whole->key(middle))),
+                 .page = std::make_shared<RowPage>()};
+  first.page->append(*whole, 0, middle);
+  second.page->append(*whole, middle, whole->size());
+  count(place);
+  count(stretches_.emplace(first.upper, std::move(second)).first);
+}
+
+void RowCache::count(Place place) {
+  Stretch& stretch = place->second;
+  const std::size_t now =
+      kStretchBytes + place->first.size() + stretch.upper.size() + stretch.page->memory();
+  bytes_ += now - std::exchange(stretch.counted_bytes, now);
+}
+
+RowCache::Place RowCache::erase(Place place) {
+  bytes_ -= place->second.counted_bytes;
+  return stretches_.erase(place);
+}
+
+std::size_t RowCache::limit() const {
+  return share_.has_value() ? std::min(bytes_max_, share_->allowance()) : 0;
+}
+
+bool RowCache::has_room() {
+  if (!share_.has_value()) {
+    share_.emplace(budget_);
+  }
+  give_back();
+  return limit() >= std::max(bytes_, 2 * kPageBytes);
+}
+
+void RowCache::give_back() {
+  if (const std::size_t most = limit(); bytes_ > most) {
+    auto place = stretches_.lower_bound(hand_);
+    for (std::size_t looks = 0; bytes_ > most && looks < kLooksAtOnce; ++looks) {
+      place = place == stretches_.end() ? stretches_.begin() : place;
+      place = std::exchange(place->second.used, false) ? std::next(place) : erase(place);
+    }
+    hand_ = place == stretches_.end() ? base::ByteView() : place->first;
+  }
+  if (share_.has_value()) {
+    share_->hold(bytes_);
+  }
+}
+
+void RowCache::clear() {
+  stretches_.clear();
+  bytes_ = 0;
+  share_.reset();
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,153 @@
+// A whole value in place of what a key holds, built as the commands of its type would build it.
+#include "codec/types/score.h"
+#include "kv/types/list/list.h"
+#include "kv/types/collection/live_members.h"
+#include "kv/apply/operations.h"
+#include "kv/types/zset/sorted_set.h"
+#include "kv/types/stream/stream_group.h"
+#include "kv/types/dump/value_operations.h"
+#include "kv/types/dump/whole_value.h"
+
+#include <optional>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+// Of a key that is absent.
+class CollectionBuilder {
+ public:
+  CollectionBuilder(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
+                    const WholeValue& whole)
+      : keys_(keys),
+        keyspace_(operation.keyspace),
+        key_(operation.key),
+        index_(index),
+        whole_(whole) {}
+
+  [[nodiscard]] base::Status build() {
+    if (whole_.type == codec::DataType::list) {
+      return build_list();
+    }
+    if (whole_.type == codec::DataType::stream) {
+      return build_stream();
+    }
+    return whole_.type == codec::DataType::sorted_set ? build_sorted() : build_members();
+  }
+
+ private:
+  [[nodiscard]] base::Status build_list() {
+    List list(keys_);
+    OSTRAKA_TRY(list.edit(keyspace_, key_));
+    for (const WholeValue::Element& item : whole_.elements) {
+      OSTRAKA_TRY(list.push(List::Side::right, item.value));
+    }
+    return list.commit(index_);
+  }
+
+  [[nodiscard]] base::Status build_members() {
+    LiveMembers members(keys_, whole_.type);
+    OSTRAKA_TRY(members.edit(keyspace_, key_));
+    for (const auto& [name, value, deadline_ms] : whole_.elements) {
+      OSTRAKA_ASSIGN(const bool is_new, members.add(name, value));
+      if (is_new && deadline_ms != 0) {
+        OSTRAKA_TRY(members.set_deadline(name, 0, deadline_ms));
+      }
+    }
+    return members.commit(index_);
+  }
+
+  [[nodiscard]] base::Status build_sorted() {
+    SortedSet set(keys_);
+    OSTRAKA_TRY(set.collection().edit(keyspace_, key_));
+    set.begin_changes(whole_.elements.size());
+    for (const WholeValue::Element& member : whole_.elements) {
+      OSTRAKA_ASSIGN(const std::optional<double> old, set.score_of(member.name));
+      if (!old.has_value()) {
+        OSTRAKA_TRY(set.put(member.name, old, codec::decode_score(member.value)));
+      }
+    }
+    OSTRAKA_TRY(set.end_changes());
+    set.collection().commit(index_);
+    return {};
+  }
+
+  [[nodiscard]] base::Status build_stream() {
+    Stream stream(keys_);
+    OSTRAKA_TRY(stream.edit(keyspace_, key_));
+    for (const WholeValue::Element& entry : whole_.elements) {
+      OSTRAKA_TRY(stream.append(codec::decode_stream_id(entry.name), entry.value));
+    }
+    StreamHead& head = stream.change_head();
+    head.last = whole_.past.last;
+    head.max_removed = whole_.past.max_removed;
+    head.added = whole_.past.added;
+    for (const WholeValue::Group& group : whole_.groups) {
+      OSTRAKA_TRY(build_group(stream, group));
+    }
+    return stream.commit(index_);
+  }
+
+  [[nodiscard]] static base::Status build_group(Stream& stream, const WholeValue::Group& given) {
+    StreamGroup group(stream, given.name);
+    group.create();
+    group.change_head().last = given.last;
+    group.change_head().read = given.read;
+    for (const WholeValue::Consumer& consumer : given.consumers) {
+      OSTRAKA_ASSIGN(const std::uint64_t number,
+                     group.meet_consumer(consumer.name, consumer.seen_ms));
+      for (const auto& [id, delivered_ms, times] : consumer.pending) {
+        OSTRAKA_ASSIGN(const auto old, group.find_pending(id));
+        OSTRAKA_TRY(group.assign(
+            id, old, {.consumer = number, .delivered_ms = delivered_ms, .times = times}));
+      }
+    }
+    return group.save();
+  }
+
+  LiveKeys& keys_;
+  const model::KeyspaceId keyspace_;
+  const base::ByteView key_;
+  const model::LogIndex index_;
+  const WholeValue& whole_;
+};
+
+}  // namespace
+
+base::Status put_value(LiveKeys& keys, const codec::Operation& operation, model::LogIndex index,
+                       codec::ResultWriter& out) {
+  const std::optional<WholeValue> whole = decode_whole_value(operation.value);
+  if (!whole.has_value() && !operation.value.empty()) {
+    out.failure(codec::Failure::bad_arguments);
+    return {};
+  }
+  if (!may_write(keys.state(), operation.value.size())) {
+    out.failure(codec::Failure::too_long);
+    return {};
+  }
+  out.ok();
+  OSTRAKA_ASSIGN(Slot* const slot, keys.edit(operation.keyspace, operation.key));
+  if (slot->present) {
+    keys.remove(*slot);
+  }
+  if (!whole.has_value()) {
+    return {};
+  }
+  // Before all deadlines: so it does the same at any time, and a transaction need not try it.
+  base::WallTime& log_time = keys.state().meta.applied.log_time;
+  const base::WallTime present = std::exchange(log_time, base::WallTime());
+  base::Status status;
+  if (whole->type == codec::DataType::string) {
+    keys.begin_string(*slot);
+    slot->value.assign(whole->elements.front().value);
+  } else {
+    status = CollectionBuilder(keys, operation, index, *whole).build();
+  }
+  if (whole->type == codec::DataType::string || (whole->deadline_ms != 0 && keys.is_live(*slot))) {
+    keys.written(*slot, index, whole->deadline_ms);
+  }
+  log_time = present;
+  return status;
+}
+
+}  // namespace ostraka::kv

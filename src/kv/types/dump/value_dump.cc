@@ -1,0 +1,105 @@
+#include "kv/types/dump/value_dump.h"
+
+#include "kv/state/lifetime.h"
+#include "kv/types/list/list.h"
+#include "kv/types/collection/live_members.h"
+#include "rdb/value.h"
+
+#include <optional>
+
+namespace ostraka::kv {
+namespace {
+
+class ListDump final : public ValueDump {
+ public:
+  explicit ListDump(LiveKeys& keys) : list_(keys) {}
+
+  base::Status open(model::KeyspaceId keyspace, base::ByteView key, std::string& out) override {
+    OSTRAKA_TRY(list_.open(keyspace, key));
+    left_ = list_.size();
+    kWriter.begin(left_, out);
+    walk_.emplace(list_.walk(List::Direction::forward));
+    return {};
+  }
+
+  base::Result<Step> write_next(std::string& out) override {
+    if (!walk_->valid()) {
+      OSTRAKA_TRY(check_end(walk_->status(), left_));
+      return Step{.is_last = true};
+    }
+    kWriter.add(walk_->value(), {}, 0, out);
+    --left_;
+    walk_->next();
+    return Step();
+  }
+
+ private:
+  static constexpr rdb::ValueWriter kWriter{.type = codec::DataType::list};
+
+  List list_;
+  std::optional<ElementWalk> walk_;
+  std::uint64_t left_ = 0;
+};
+
+// Hashes, sets and sorted sets.
+class MembersDump final : public ValueDump {
+ public:
+  MembersDump(LiveKeys& keys, codec::DataType type) : members_(keys, type), writer_{.type = type} {}
+
+  base::Status open(model::KeyspaceId keyspace, base::ByteView key, std::string& out) override {
+    OSTRAKA_TRY(members_.open(keyspace, key));
+    OSTRAKA_ASSIGN(left_, members_.size());
+    if (members_.has_deadlines()) {
+      OSTRAKA_ASSIGN(const DeadlineSummary summary, decode_summary(members_.stored().attributes()));
+      const std::uint64_t expired = members_.stored().size() - left_;
+      writer_.earliest_ms = summary.count > expired ? summary.first_ms : 0;
+    }
+    writer_.begin(left_, out);
+    walk_.emplace(members_, 0, MemberWalk::Deadlines::to_tell);
+    return {};
+  }
+
+  base::Result<Step> write_next(std::string& out) override {
+    if (!walk_->valid()) {
+      OSTRAKA_TRY(check_end(walk_->status(), left_));
+      return Step{.is_last = true};
+    }
+    Step step;
+    if (walk_->has_expired()) {
+      step.bytes_passed = walk_->value().size();
+    } else {
+      writer_.add(walk_->key(), walk_->value(), walk_->deadline_ms(), out);
+      --left_;
+    }
+    walk_->next();
+    return step;
+  }
+
+ private:
+  LiveMembers members_;
+  rdb::ValueWriter writer_;
+  std::optional<MemberWalk> walk_;
+  std::uint64_t left_ = 0;
+};
+
+}  // namespace
+
+base::Status ValueDump::check_end(const base::Status& walked, std::uint64_t left) {
+  if (walked.has_value() && left != 0) {
+    return base::fail(base::ErrorCode::corruption,
+                      "a collection is not as long as its record says");
+  }
+  return walked;
+}
+
+std::unique_ptr<ValueDump> make_value_dump(LiveKeys& keys, codec::DataType type) {
+  if (type == codec::DataType::stream) {
+    return make_stream_dump(keys);
+  }
+  if (type == codec::DataType::list) {
+    return std::make_unique<ListDump>(keys);
+  }
+  return std::make_unique<MembersDump>(keys, type);
+}
+
+}  // namespace ostraka::kv

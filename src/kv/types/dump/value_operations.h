@@ -1,0 +1,19 @@
+// Operations on all that a key holds, of whatever type: by them values go from shard to shard.
+//
+// Errors: io_error, corruption. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/state/live_keys.h"
+#include "model/ids.h"
+
+namespace ostraka::kv {
+
+[[nodiscard]] base::Status tell_value(LiveKeys& keys, const codec::Operation& value_of,
+                                      codec::ResultWriter& out);
+[[nodiscard]] base::Status put_value(LiveKeys& keys, const codec::Operation& operation,
+                                     model::LogIndex index, codec::ResultWriter& out);
+
+}  // namespace ostraka::kv

@@ -1,0 +1,162 @@
+#include "kv/types/list/list.h"
+
+#include "base/assert.h"
+#include "kv/apply/operations.h"
+
+#include <utility>
+
+namespace ostraka::kv {
+
+base::Result<List::Found> List::open(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(const Found found, items_.open(keyspace, key));
+  return read_ends(found);
+}
+
+base::Result<List::Found> List::edit(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(const Found found, items_.edit(keyspace, key));
+  return read_ends(found);
+}
+
+base::Result<List::Found> List::read_ends(Found found) {
+  if (found != Found::present) {
+    return found;
+  }
+  base::Reader in(items_.attributes());
+  first_ = in.u64();
+  end_ = first_ + in.varint();
+  inserted_ = in.varint();
+  if (!in.finished() || end_ == first_) {
+    return base::fail(base::ErrorCode::corruption, "ends of a list");
+  }
+  return found;
+}
+
+base::Status List::commit(model::LogIndex index) {
+  if (ends_changed_ && size() > 0) {
+    std::string ends;
+    base::Writer writer(ends);
+    writer.u64(first_);
+    writer.varint(end_ - first_);
+    writer.varint(inserted_);
+    items_.set_attributes(ends);
+  }
+  items_.commit(index);
+  return {};
+}
+
+ElementWalk List::walk(base::ByteView place, Direction direction) const {
+  if (direction == Direction::forward) {
+    return {items_, Part::items, direction, place};
+  }
+  return {items_, Part::items, direction, {}, std::string(place) + '\0'};
+}
+
+// The ends are named, so that the walk does not pass over what was removed beyond them.
+ElementWalk List::walk(Direction direction) const {
+  return {items_, Part::items, direction, places::at(first_), places::at(end_)};
+}
+
+base::Result<std::optional<std::string>> List::place_at(std::uint64_t index) const {
+  OSTRAKA_ASSERT(index < size(), "an item that is there");
+  if (is_dense()) {
+    return places::at(first_ + index);
+  }
+  const bool from_left = index < size() / 2;
+  std::uint64_t steps = from_left ? index : size() - 1 - index;
+  if (steps > kElementsMax) {
+    return std::optional<std::string>();
+  }
+  ElementWalk walk = this->walk(from_left ? Direction::forward : Direction::reverse);
+  for (; walk.valid() && steps > 0; --steps) {
+    walk.next();
+  }
+  OSTRAKA_TRY(walk.status());
+  if (!walk.valid()) {
+    return base::fail(base::ErrorCode::corruption, "a list is shorter than its record says");
+  }
+  return std::string(walk.key());
+}
+
+base::Result<base::ByteView> List::value_at(base::ByteView place) {
+  OSTRAKA_ASSIGN(const auto value, items_.find(Part::items, place));
+  if (!value.has_value()) {
+    return base::fail(base::ErrorCode::corruption, "an item of a list is missing");
+  }
+  return *value;
+}
+
+base::Status List::push(Side side, base::ByteView value) {
+  ends_changed_ = true;
+  const std::uint64_t number = side == Side::left ? --first_ : end_++;
+  OSTRAKA_TRY(items_.put(Part::items, places::at(number), value));
+  return {};
+}
+
+base::Status List::set(base::ByteView place, base::ByteView value) {
+  OSTRAKA_TRY(items_.put(Part::items, place, value));
+  return {};
+}
+
+base::Result<bool> List::insert(base::ByteView before, base::ByteView behind,
+                                base::ByteView value) {
+  const auto place = places::between(before, behind);
+  if (!place.has_value()) {
+    return false;
+  }
+  ends_changed_ = true;
+  inserted_ += places::is_inserted(*place) ? 1 : 0;
+  OSTRAKA_TRY(items_.put(Part::items, *place, value));
+  return true;
+}
+
+base::Status List::remove(const std::vector<std::string>& places) {
+  bool lost_ends = false;
+  for (const std::string& place : places) {
+    const bool was_dense = is_dense();
+    OSTRAKA_ASSIGN(const bool was_there, items_.remove(Part::items, place));
+    if (!was_there) {
+      return base::fail(base::ErrorCode::corruption, "an item of a list is missing");
+    }
+    ends_changed_ = true;
+    if (places::is_inserted(place)) {
+      --inserted_;
+    }
+    if (was_dense && places::number_of(place) == first_) {
+      ++first_;
+    } else if (was_dense && places::number_of(place) == end_ - 1) {
+      --end_;
+    } else {
+      lost_ends = true;
+    }
+  }
+  return lost_ends ? settle() : base::Status();
+}
+
+base::Status List::settle() {
+  if (size() == 0) {
+    first_ = end_ = places::kMiddle;
+    return {};
+  }
+  const ElementWalk left = walk(Direction::forward);
+  const ElementWalk right = walk(Direction::reverse);
+  OSTRAKA_TRY(left.status());
+  OSTRAKA_TRY(right.status());
+  if (!left.valid() || !right.valid()) {
+    return base::fail(base::ErrorCode::corruption, "a list is shorter than its record says");
+  }
+  first_ = places::number_of(left.key());
+  end_ = places::number_of(right.key()) + 1;
+  return {};
+}
+
+base::Status List::assign(const std::vector<std::string>& values) {
+  items_.clear();
+  first_ = end_ = places::kMiddle;
+  inserted_ = 0;
+  for (const std::string& value : values) {
+    OSTRAKA_TRY(push(Side::right, value));
+  }
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,70 @@
+// What operations on lists have in common: sides, indexes and numbers as Redis gives them.
+//
+// Threads: pure functions.
+#pragma once
+
+#include "codec/types/collection.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/types/list/list.h"
+#include "kv/apply/operation_flags.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+namespace ostraka::kv {
+
+[[nodiscard]] inline List::Side side_of(const codec::Operation& operation,
+                                        std::uint32_t flag = codec::kListLeft) {
+  return has_flag(operation, flag) ? List::Side::left : List::Side::right;
+}
+
+// Whether there is a list; else the answer is written: that of a key of another type, or `absent`.
+template <typename Absent>
+[[nodiscard]] bool is_there(List::Found found, codec::ResultWriter& out, Absent&& absent) {
+  if (found == List::Found::other_type) {
+    out.failure(codec::Failure::wrong_type);
+  } else if (found == List::Found::absent) {
+    absent();
+  }
+  return found == List::Found::present;
+}
+
+struct Span {
+  std::uint64_t first = 0;
+  std::uint64_t count = 0;
+};
+
+// Both ends inclusive; what lies outside is cut.
+[[nodiscard]] inline Span span_of(const codec::Operation& operation, std::uint64_t size) {
+  const auto length = static_cast<std::int64_t>(size);
+  const auto from_front = [length](std::int64_t index) {
+    return index < 0 ? index + length : index;
+  };
+  const std::int64_t first = std::max<std::int64_t>(from_front(operation.number), 0);
+  const std::int64_t last = std::min(from_front(operation.number2), length - 1);
+  return first > last ? Span()
+                      : Span{.first = static_cast<std::uint64_t>(first),
+                             .count = static_cast<std::uint64_t>(last - first) + 1};
+}
+
+[[nodiscard]] inline std::optional<std::uint64_t> index_in(std::int64_t index, std::uint64_t size) {
+  const auto length = static_cast<std::int64_t>(size);
+  const std::int64_t from_front = index < 0 ? index + length : index;
+  return from_front >= 0 && from_front < length
+             ? std::optional(static_cast<std::uint64_t>(from_front))
+             : std::nullopt;
+}
+
+// Of a number that says a direction by its sign, as LREM and LPOS have it.
+[[nodiscard]] inline std::uint64_t magnitude(std::int64_t number) {
+  const auto bits = static_cast<std::uint64_t>(number);
+  return number < 0 ? 0 - bits : bits;
+}
+
+[[nodiscard]] inline List::Direction direction_of(std::int64_t number) {
+  return number < 0 ? List::Direction::reverse : List::Direction::forward;
+}
+
+}  // namespace ostraka::kv

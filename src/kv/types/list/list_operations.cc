@@ -1,0 +1,325 @@
+#include "kv/types/list/list_operations.h"
+
+#include "base/assert.h"
+#include "codec/types/collection.h"
+#include "kv/types/list/list_arguments.h"
+#include "kv/apply/operation_flags.h"
+#include "kv/apply/operations.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::kv {
+
+using codec::Failure;
+using codec::OpCode;
+using Direction = List::Direction;
+
+namespace {
+
+// The places of the outermost items of one end.
+base::Result<std::vector<std::string>> outermost(const List& list, Direction direction,
+                                                 std::uint64_t count) {
+  std::vector<std::string> places;
+  ElementWalk walk = list.walk(direction);
+  for (; places.size() < count && walk.valid(); walk.next()) {
+    places.emplace_back(walk.key());
+  }
+  OSTRAKA_TRY(walk.status());
+  return places;
+}
+
+// Values from `place` on. None: more than one operation may look at.
+base::Result<std::optional<std::vector<std::string>>> values_from(const List& list,
+                                                                  base::ByteView place,
+                                                                  std::uint64_t count) {
+  std::vector<std::string> values;
+  std::size_t bytes = 0;
+  ElementWalk walk = list.walk(place, Direction::forward);
+  for (; values.size() < count && walk.valid(); walk.next()) {
+    bytes += values.emplace_back(walk.value()).size();
+    if (bytes > kAnswerBytesMax || values.size() > kElementsMax) {
+      return std::optional<std::vector<std::string>>();
+    }
+  }
+  OSTRAKA_TRY(walk.status());
+  return values;
+}
+
+}  // namespace
+
+base::Status ListOperations::perform(const Operation& operation, model::LogIndex index,
+                                     Writer& out) {
+  struct Row {
+    OpCode code;
+    base::Status (ListOperations::*perform)(const Operation&, Writer&);
+  };
+  static constexpr Row kRows[] = {
+      {OpCode::list_push, &ListOperations::push},
+      {OpCode::list_pop, &ListOperations::pop},
+      {OpCode::list_range, &ListOperations::range},
+      {OpCode::list_index, &ListOperations::at_index},
+      {OpCode::list_move, &ListOperations::move},
+      {OpCode::list_trim, &ListOperations::trim},
+      {OpCode::list_set, &ListOperations::set},
+      {OpCode::list_pop_any, &ListOperations::pop_any},
+      {OpCode::list_remove, &ListOperations::remove},
+      {OpCode::list_insert, &ListOperations::insert},
+      {OpCode::list_find, &ListOperations::find},
+  };
+  index_ = index;
+  const auto* const row = std::ranges::find(kRows, operation.code, &Row::code);
+  OSTRAKA_ASSERT(row != std::end(kRows), "an operation on lists");
+  return (this->*row->perform)(operation, out);
+}
+
+base::Status ListOperations::range(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.open(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.array(0); })) {
+    return {};
+  }
+  const Span span = span_of(operation, list.size());
+  if (span.count == 0) {
+    out.array(0);
+    return {};
+  }
+  OSTRAKA_ASSIGN(const auto place, list.place_at(span.first));
+  if (!place.has_value() || span.count > kElementsMax) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
+  items_.clear();
+  Writer items(items_);
+  std::uint32_t count = 0;
+  ElementWalk walk = list.walk(*place, Direction::forward);
+  for (; count < span.count && walk.valid() && items_.size() <= kAnswerBytesMax; walk.next()) {
+    items.bytes(walk.value());
+    ++count;
+  }
+  OSTRAKA_TRY(walk.status());
+  if (items_.size() > kAnswerBytesMax) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
+  out.array(count);
+  out.raw(items_);
+  return {};
+}
+
+base::Status ListOperations::at_index(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.open(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.nil(); })) {
+    return {};
+  }
+  const auto index = index_in(operation.number, list.size());
+  if (!index.has_value()) {
+    out.nil();
+    return {};
+  }
+  OSTRAKA_ASSIGN(const auto place, list.place_at(*index));
+  if (!place.has_value()) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
+  OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
+  out.bytes(value);
+  return {};
+}
+
+base::Status ListOperations::push(const Operation& operation, Writer& out) {
+  if (operation.value.empty() || !codec::is_list(operation.value)) {
+    out.failure(Failure::bad_arguments);
+    return {};
+  }
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
+  const bool makes = found == Found::absent && !has_flag(operation, codec::kListIfPresent);
+  if (!makes && !is_there(found, out, [&out] { out.integer(0); })) {
+    return {};
+  }
+  codec::ListReader values(operation.value);
+  for (base::ByteView value; values.next(value);) {
+    OSTRAKA_TRY(list.push(side_of(operation), value));
+  }
+  out.integer(static_cast<std::int64_t>(list.size()));
+  return list.commit(index_);
+}
+
+base::Result<std::optional<std::uint32_t>> ListOperations::take(List& list, Side side,
+                                                                std::uint64_t count) {
+  count = std::min(count, list.size());
+  items_.clear();
+  if (count > kElementsMax) {
+    return std::optional<std::uint32_t>();
+  }
+  Writer items(items_);
+  std::vector<std::string> places;
+  if (count == 1) {  // without a walk, where the place is known
+    OSTRAKA_ASSIGN(auto place, list.place_at(side == Side::left ? 0 : list.size() - 1));
+    OSTRAKA_ASSERT(place.has_value(), "an end is no steps away");
+    OSTRAKA_ASSIGN(const base::ByteView value, list.value_at(*place));
+    items.bytes(value);
+    places.push_back(*std::move(place));
+  } else {
+    ElementWalk walk = list.walk(side == Side::left ? Direction::forward : Direction::reverse);
+    for (; places.size() < count && walk.valid(); walk.next()) {
+      places.emplace_back(walk.key());
+      items.bytes(walk.value());
+      if (items_.size() > kAnswerBytesMax) {
+        return std::optional<std::uint32_t>();
+      }
+    }
+    OSTRAKA_TRY(walk.status());
+  }
+  OSTRAKA_TRY(list.remove(places));
+  return static_cast<std::uint32_t>(places.size());
+}
+
+base::Status ListOperations::pop(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.nil(); })) {
+    return {};
+  }
+  const bool alone = has_flag(operation, codec::kElementAlone);
+  OSTRAKA_ASSIGN(const auto count,
+                 take(list, side_of(operation), alone ? 1 : magnitude(operation.number)));
+  if (!count.has_value()) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
+  OSTRAKA_TRY(list.commit(index_));
+  if (!alone) {
+    out.array(*count);
+  }
+  out.raw(items_);
+  return {};
+}
+
+base::Status ListOperations::pop_any(const Operation& operation, Writer& out) {
+  codec::ListReader more(operation.value);
+  base::ByteView key = operation.key;
+  do {
+    List list(keys_);
+    OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, key));
+    if (found == Found::absent) {
+      continue;
+    }
+    if (found == Found::other_type) {
+      out.failure(Failure::wrong_type);
+      return {};
+    }
+    OSTRAKA_ASSIGN(const auto count, take(list, side_of(operation), magnitude(operation.number)));
+    if (!count.has_value()) {
+      out.failure(Failure::too_many_elements);
+      return {};
+    }
+    OSTRAKA_TRY(list.commit(index_));
+    out.array(2);
+    out.bytes(key);
+    out.array(*count);
+    out.raw(items_);
+    return {};
+  } while (more.next(key));
+  out.nil();
+  return {};
+}
+
+base::Status ListOperations::move(const Operation& operation, Writer& out) {
+  List from(keys_);
+  OSTRAKA_ASSIGN(const Found source, from.edit(operation.keyspace, operation.key));
+  if (!is_there(source, out, [&out] { out.nil(); })) {
+    return {};
+  }
+  List other(keys_);
+  const bool turns = operation.key == operation.key2;
+  if (!turns) {
+    OSTRAKA_ASSIGN(const Found target, other.edit(operation.keyspace, operation.key2));
+    if (target == Found::other_type) {
+      out.failure(Failure::wrong_type);
+      return {};
+    }
+  }
+  OSTRAKA_ASSIGN(const auto count, take(from, side_of(operation), 1));
+  OSTRAKA_ASSERT(count == 1, "a list has an item");
+  base::ByteView value;
+  codec::ResultReader taken(items_);
+  codec::ResultValue item;
+  OSTRAKA_TRY(taken.next(item));
+  value = item.bytes;
+  List& to = turns ? from : other;
+  OSTRAKA_TRY(to.push(side_of(operation, codec::kListToLeft), value));
+  OSTRAKA_TRY(from.commit(index_));
+  if (!turns) {
+    OSTRAKA_TRY(other.commit(index_));
+  }
+  out.bytes(value);
+  return {};
+}
+
+// What stays is written anew when it is less than what goes: so LTRIM of a long list to a few items
+// takes no longer than they do.
+base::Status ListOperations::trim(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.ok(); })) {
+    return {};
+  }
+  const Span kept = span_of(operation, list.size());
+  const std::uint64_t removed = list.size() - kept.count;
+  if (kept.count < removed) {
+    std::optional<std::vector<std::string>> values(std::in_place);
+    if (kept.count > 0) {
+      OSTRAKA_ASSIGN(const auto place, list.place_at(kept.first));
+      values.reset();
+      if (place.has_value()) {
+        OSTRAKA_ASSIGN(values, values_from(list, *place, kept.count));
+      }
+    }
+    if (!values.has_value()) {
+      out.failure(Failure::too_many_elements);
+      return {};
+    }
+    OSTRAKA_TRY(list.assign(*values));
+  } else if (removed > kElementsMax) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  } else {
+    const std::uint64_t right = removed - kept.first;
+    OSTRAKA_ASSIGN(const auto first, outermost(list, Direction::forward, kept.first));
+    OSTRAKA_ASSIGN(const auto last, outermost(list, Direction::reverse, right));
+    OSTRAKA_TRY(list.remove(first));
+    OSTRAKA_TRY(list.remove(last));
+    list.touch();
+  }
+  OSTRAKA_TRY(list.commit(index_));
+  out.ok();
+  return {};
+}
+
+base::Status ListOperations::set(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.failure(Failure::no_such_key); })) {
+    return {};
+  }
+  const auto index = index_in(operation.number, list.size());
+  if (!index.has_value()) {
+    out.nil();
+    return {};
+  }
+  OSTRAKA_ASSIGN(const auto place, list.place_at(*index));
+  if (!place.has_value()) {
+    out.failure(Failure::too_many_elements);
+    return {};
+  }
+  OSTRAKA_TRY(list.set(*place, operation.value));
+  OSTRAKA_TRY(list.commit(index_));
+  out.ok();
+  return {};
+}
+
+}  // namespace ostraka::kv

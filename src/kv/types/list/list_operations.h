@@ -1,0 +1,59 @@
+// What operations on lists do and answer (codec/command/operation.h, from list_range on).
+//
+// Errors are as in operations.h. Threads: the shard's reactor.
+#pragma once
+
+#include "base/result.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/types/list/list.h"
+#include "kv/state/live_keys.h"
+#include "model/ids.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+class ListOperations {
+ public:
+  explicit ListOperations(LiveKeys& keys) : keys_(keys) {}
+
+  // In the entry at `index`, or a read.
+  [[nodiscard]] base::Status perform(const codec::Operation& operation, model::LogIndex index,
+                                     codec::ResultWriter& out);
+
+ private:
+  using Operation = codec::Operation;
+  using Writer = codec::ResultWriter;
+  using Found = List::Found;
+  using Side = List::Side;
+
+  [[nodiscard]] base::Status range(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status at_index(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status find(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status push(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status pop(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status pop_any(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status move(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status trim(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status set(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status remove(const Operation& operation, Writer& out);
+  [[nodiscard]] base::Status insert(const Operation& operation, Writer& out);
+
+  // Pops up to `count` items, written to items_ from that end on. None: more than one operation may
+  // look at, and nothing was done.
+  [[nodiscard]] base::Result<std::optional<std::uint32_t>> take(List& list, Side side,
+                                                                std::uint64_t count);
+  // Inserts where no place is left between the neighbours. False: as above.
+  [[nodiscard]] static base::Result<bool> insert_anew(List& list, base::ByteView behind,
+                                                      base::ByteView value);
+
+  LiveKeys& keys_;
+  model::LogIndex index_;
+  std::string items_;
+};
+
+}  // namespace ostraka::kv

@@ -1,0 +1,152 @@
+// Operations that look for an item by its value: LREM, LINSERT, LPOS.
+#include "codec/types/collection.h"
+#include "kv/types/list/list_arguments.h"
+#include "kv/types/list/list_operations.h"
+#include "kv/types/string/number.h"
+#include "kv/apply/operation_flags.h"
+#include "kv/apply/operations.h"
+
+#include <limits>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+
+using codec::Failure;
+using Direction = List::Direction;
+
+base::Status ListOperations::remove(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.integer(0); })) {
+    return {};
+  }
+  const std::uint64_t wanted = operation.number == 0 ? std::numeric_limits<std::uint64_t>::max()
+                                                     : magnitude(operation.number);
+  std::vector<std::string> places;
+  std::uint64_t looks = 0;
+  ElementWalk walk = list.walk(direction_of(operation.number));
+  for (; walk.valid() && places.size() < wanted; walk.next()) {
+    if (++looks > kElementsMax) {
+      out.failure(Failure::too_many_elements);
+      return {};
+    }
+    if (walk.value() == operation.value) {
+      places.emplace_back(walk.key());
+    }
+  }
+  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(list.remove(places));
+  OSTRAKA_TRY(list.commit(index_));
+  out.integer(static_cast<std::int64_t>(places.size()));
+  return {};
+}
+
+base::Result<bool> ListOperations::insert_anew(List& list, base::ByteView behind,
+                                               base::ByteView value) {
+  std::vector<std::string> values;
+  std::size_t bytes = 0;
+  ElementWalk walk = list.walk(Direction::forward);
+  for (; walk.valid(); walk.next()) {
+    if (walk.key() == behind) {
+      values.emplace_back(value);
+    }
+    bytes += values.emplace_back(walk.value()).size();
+    if (bytes > kAnswerBytesMax || values.size() > kElementsMax) {
+      return false;
+    }
+  }
+  OSTRAKA_TRY(walk.status());
+  OSTRAKA_TRY(list.assign(values));
+  return true;
+}
+
+base::Status ListOperations::insert(const Operation& operation, Writer& out) {
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.edit(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&out] { out.integer(0); })) {
+    return {};
+  }
+  const bool in_front = has_flag(operation, codec::kListLeft);
+  std::string before;  // the neighbours of the new item; empty: there is none
+  std::string behind;
+  std::uint64_t looks = 0;
+  ElementWalk walk = list.walk(Direction::forward);
+  for (; walk.valid() && walk.value() != operation.key2; walk.next()) {
+    if (++looks > kElementsMax) {
+      out.failure(Failure::too_many_elements);
+      return {};
+    }
+    before = walk.key();
+  }
+  OSTRAKA_TRY(walk.status());
+  if (!walk.valid()) {
+    out.integer(-1);
+    return {};
+  }
+  if (in_front) {
+    behind = walk.key();
+  } else {
+    before = walk.key();
+    walk.next();
+    OSTRAKA_TRY(walk.status());
+    behind = walk.valid() ? std::string(walk.key()) : std::string();
+  }
+  if (before.empty() || behind.empty()) {
+    OSTRAKA_TRY(list.push(before.empty() ? Side::left : Side::right, operation.value));
+  } else {
+    OSTRAKA_ASSIGN(bool done, list.insert(before, behind, operation.value));
+    if (!done) {
+      OSTRAKA_ASSIGN(done, insert_anew(list, behind, operation.value));
+    }
+    if (!done) {
+      out.failure(Failure::too_many_elements);
+      return {};
+    }
+  }
+  out.integer(static_cast<std::int64_t>(list.size()));
+  return list.commit(index_);
+}
+
+base::Status ListOperations::find(const Operation& operation, Writer& out) {
+  const bool alone = has_flag(operation, codec::kElementAlone);
+  List list(keys_);
+  OSTRAKA_ASSIGN(const Found found, list.open(operation.keyspace, operation.key));
+  if (!is_there(found, out, [&] { alone ? out.nil() : out.array(0); })) {
+    return {};
+  }
+  const std::uint64_t looks_max = operation.key2.empty()
+                                      ? std::numeric_limits<std::uint64_t>::max()
+                                      : magnitude(parse_integer(operation.key2).value_or(0));
+  const std::uint64_t rank = magnitude(operation.number);
+  const std::uint64_t wanted = alone                    ? 1
+                               : operation.number2 == 0 ? list.size()
+                                                        : magnitude(operation.number2);
+  items_.clear();
+  Writer items(items_);
+  std::uint64_t matches = 0;
+  std::uint64_t looks = 0;
+  std::uint32_t count = 0;
+  ElementWalk walk = list.walk(direction_of(operation.number));
+  for (; walk.valid() && count < wanted && looks < looks_max; walk.next(), ++looks) {
+    if (looks == kElementsMax) {
+      out.failure(Failure::too_many_elements);
+      return {};
+    }
+    if (walk.value() == operation.value && ++matches >= rank) {
+      const std::uint64_t index = operation.number < 0 ? list.size() - 1 - looks : looks;
+      items.integer(static_cast<std::int64_t>(index));
+      ++count;
+    }
+  }
+  OSTRAKA_TRY(walk.status());
+  if (!alone) {
+    out.array(count);
+  } else if (count == 0) {
+    out.nil();
+  }
+  out.raw(items_);
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,164 @@
+#include "kv/types/stream/stream.h"
+
+#include "base/assert.h"
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+namespace ostraka::kv {
+namespace {
+
+using codec::StreamId;
+
+StreamId read_id(base::Reader& in) {
+  const std::uint64_t ms = in.varint();
+  return {.ms = ms, .number = in.varint()};
+}
+
+void write_id(base::Writer& out, StreamId id) {
+  out.varint(id.ms);
+  out.varint(id.number);
+}
+
+}  // namespace
+
+base::Result<Stream::Found> Stream::open(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(const Found found, collection_.open(keyspace, key));
+  is_void_ = found != Found::present;
+  return read_head(found);
+}
+
+base::Result<Stream::Found> Stream::edit(model::KeyspaceId keyspace, base::ByteView key) {
+  OSTRAKA_ASSIGN(const Found found, collection_.edit(keyspace, key));
+  return read_head(found);
+}
+
+base::Result<Stream::Found> Stream::read_head(Found found) {
+  if (found != Found::present) {
+    return found;
+  }
+  base::Reader in(collection_.attributes());
+  head_.last = read_id(in);
+  head_.first = read_id(in);
+  head_.max_removed = read_id(in);
+  head_.added = in.varint();
+  head_.groups = in.varint();
+  head_.last_group = in.varint();
+  head_.left_behind = in.varint();
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::corruption, "head of a stream");
+  }
+  return found;
+}
+
+base::Status Stream::commit(model::LogIndex index) {
+  if (lost_first_) {
+    OSTRAKA_TRY(find_first());
+  }
+  if (head_changed_) {
+    std::string attributes;
+    base::Writer out(attributes);
+    write_id(out, head_.last);
+    write_id(out, head_.first);
+    write_id(out, head_.max_removed);
+    out.varint(head_.added);
+    out.varint(head_.groups);
+    out.varint(head_.last_group);
+    out.varint(head_.left_behind);
+    collection_.set_attributes(attributes);
+    head_changed_ = false;
+  }
+  collection_.commit(index);
+  return {};
+}
+
+base::Result<std::optional<base::ByteView>> Stream::find(StreamId id) {
+  return collection_.find(Part::items, codec::encode_stream_id(id));
+}
+
+ElementWalk Stream::walk(StreamId first, StreamId last, Direction direction) const {
+  const std::string lower = codec::encode_stream_id(std::max(first, head_.first));
+  const auto behind = codec::next_id(std::min(last, head_.last));
+  std::string upper = behind.has_value() ? codec::encode_stream_id(*behind) : std::string();
+  if (size() == 0 || (!upper.empty() && upper < lower)) {
+    upper = lower;
+  }
+  return {collection_, Part::items, direction, lower, upper};
+}
+
+base::Status Stream::append(StreamId id, base::ByteView fields) {
+  OSTRAKA_ASSERT(id > head_.last, "ids rise");
+  StreamHead& head = change_head();
+  if (size() == 0) {
+    head.first = id;
+  }
+  head.last = id;
+  ++head.added;
+  OSTRAKA_TRY(collection_.put(Part::items, codec::encode_stream_id(id), fields));
+  return {};
+}
+
+base::Result<bool> Stream::remove(StreamId id) {
+  OSTRAKA_ASSIGN(const bool was_there,
+                 collection_.remove(Part::items, codec::encode_stream_id(id)));
+  if (was_there) {
+    StreamHead& head = change_head();
+    head.max_removed = std::max(head.max_removed, id);
+    lost_first_ = lost_first_ || id == head.first;
+  }
+  return was_there;
+}
+
+base::Result<std::uint64_t> Stream::count_below(StreamId id, std::uint64_t enough) const {
+  const auto last = codec::previous_id(id);
+  std::uint64_t count = 0;
+  if (last.has_value() && size() > 0) {
+    ElementWalk walk = this->walk({}, *last);
+    for (; walk.valid() && count < enough; walk.next()) {
+      ++count;
+    }
+    OSTRAKA_TRY(walk.status());
+  }
+  return count;
+}
+
+base::Status Stream::remove_oldest(std::uint64_t count) {
+  std::vector<StreamId> oldest;
+  StreamId first;  // of those that stay
+  ElementWalk walk = this->walk({}, codec::kStreamIdMax);
+  for (; walk.valid() && oldest.size() < count; walk.next()) {
+    oldest.push_back(codec::decode_stream_id(walk.key()));
+  }
+  if (walk.valid()) {
+    first = codec::decode_stream_id(walk.key());
+  }
+  OSTRAKA_TRY(walk.status());
+  if (oldest.size() < count) {
+    return base::fail(base::ErrorCode::corruption, "a stream is shorter than its record says");
+  }
+  for (const StreamId id : oldest) {
+    OSTRAKA_TRY(collection_.remove(Part::items, codec::encode_stream_id(id)));
+  }
+  if (count > 0) {
+    change_head().first = first;
+  }
+  return {};
+}
+
+base::Status Stream::find_first() {
+  lost_first_ = false;
+  StreamId first;
+  if (size() > 0) {
+    const ElementWalk walk = this->walk({}, codec::kStreamIdMax);
+    OSTRAKA_TRY(walk.status());
+    if (!walk.valid()) {
+      return base::fail(base::ErrorCode::corruption, "a stream is shorter than its record says");
+    }
+    first = codec::decode_stream_id(walk.key());
+  }
+  change_head().first = first;
+  return {};
+}
+
+}  // namespace ostraka::kv

@@ -1,0 +1,425 @@
+#include "kv/types/stream/stream_group.h"
+
+#include "base/assert.h"
+#include "kv/apply/operations.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::kv {
+namespace {
+
+using codec::StreamId;
+
+// How a row's key begins. What follows are numbers, big-endian, then a name or an id.
+enum class Row : char {
+  group = 'g',        // name
+  name = 'n',         // group, name of a consumer -> its number
+  consumer = 'c',     // group, consumer
+  pending = 'p',      // group, id
+  owned = 'o',        // group, consumer, id
+  left_behind = 'x',  // group that is gone -> where its rows go on
+};
+// Of a group by its number, in the order in which they are removed.
+constexpr Row kRowsOfGroup[] = {Row::consumer, Row::name, Row::owned, Row::pending};
+
+// Rows of groups that are gone which one operation removes.
+constexpr std::size_t kSweptRows = 256;
+// Acknowledged entries that a walk may have to pass.
+constexpr std::uint64_t kPassedMax = 1'000;
+
+void append_number(std::string& key, std::uint64_t number) {
+  for (unsigned shift = 64; shift > 0; shift -= 8) {
+    key.push_back(static_cast<char>((number >> (shift - 8)) & 0xffU));
+  }
+}
+
+std::string group_key(base::ByteView name) {
+  return std::string(1, static_cast<char>(Row::group)).append(name);
+}
+
+std::string row_key(Row row, std::uint64_t group) {
+  std::string key(1, static_cast<char>(row));
+  append_number(key, group);
+  return key;
+}
+
+std::string name_key(std::uint64_t group, base::ByteView name) {
+  return row_key(Row::name, group).append(name);
+}
+
+std::string consumer_key(std::uint64_t group, std::uint64_t consumer) {
+  std::string key = row_key(Row::consumer, group);
+  append_number(key, consumer);
+  return key;
+}
+
+std::string pending_key(std::uint64_t group, StreamId id) {
+  std::string key = row_key(Row::pending, group);
+  codec::append_stream_id(key, id);
+  return key;
+}
+
+std::string owned_prefix(std::uint64_t group, std::uint64_t consumer) {
+  std::string key = row_key(Row::owned, group);
+  append_number(key, consumer);
+  return key;
+}
+
+std::string owned_key(std::uint64_t group, std::uint64_t consumer, StreamId id) {
+  std::string key = owned_prefix(group, consumer);
+  codec::append_stream_id(key, id);
+  return key;
+}
+
+// Behind all keys that begin so. Requires a last byte below 255, or a number in front of the end.
+std::string behind(std::string prefix) {
+  while (prefix.back() == '\xff') {
+    prefix.pop_back();
+  }
+  prefix.back() = static_cast<char>(prefix.back() + 1);
+  return prefix;
+}
+
+StreamId read_id(base::Reader& in) {
+  const std::uint64_t ms = in.varint();
+  return {.ms = ms, .number = in.varint()};
+}
+
+void write_id(base::Writer& out, StreamId id) {
+  out.varint(id.ms);
+  out.varint(id.number);
+}
+
+base::Result<PendingEntry> decode_pending(base::ByteView value) {
+  base::Reader in(value);
+  PendingEntry entry;
+  entry.consumer = in.varint();
+  entry.delivered_ms = static_cast<std::int64_t>(in.varint());
+  entry.times = in.varint();
+  return in.finished() ? base::Result<PendingEntry>(entry)
+                       : base::fail(base::ErrorCode::corruption, "pending entry of a stream");
+}
+
+std::string encode_pending(const PendingEntry& entry) {
+  std::string value;
+  base::Writer out(value);
+  out.varint(entry.consumer);
+  out.varint(static_cast<std::uint64_t>(entry.delivered_ms));
+  out.varint(entry.times);
+  return value;
+}
+
+}  // namespace
+
+base::Result<PendingEntry> StreamGroup::Walk::entry() const {
+  return decode_pending(walk_.value());
+}
+
+base::Status StreamGroup::put(const std::string& key, base::ByteView value) {
+  OSTRAKA_TRY(stream_.collection().put(Part::others, key, value));
+  return {};
+}
+
+base::Status StreamGroup::erase(const std::string& key) {
+  OSTRAKA_TRY(stream_.collection().remove(Part::others, key));
+  return {};
+}
+
+base::Result<bool> StreamGroup::load() {
+  OSTRAKA_ASSIGN(const auto value, stream_.collection().find(Part::others, group_key(name_)));
+  if (!value.has_value()) {
+    return false;
+  }
+  base::Reader in(*value);
+  head_.number = in.varint();
+  head_.last = read_id(in);
+  head_.read = static_cast<std::int64_t>(in.varint() - 1);
+  head_.pending = in.varint();
+  head_.consumers = in.varint();
+  head_.last_consumer = in.varint();
+  head_.oldest = read_id(in);
+  head_.newest = read_id(in);
+  head_.acknowledged = in.varint();
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::corruption, "group of a stream");
+  }
+  return true;
+}
+
+void StreamGroup::create() {
+  StreamHead& stream = stream_.change_head();
+  ++stream.groups;
+  change_head().number = ++stream.last_group;
+}
+
+base::Status StreamGroup::save() {
+  for (auto& [number, loaded] : consumers_) {
+    if (std::exchange(loaded.changed, false)) {
+      std::string value;
+      base::Writer out(value);
+      out.bytes(loaded.consumer.name);
+      out.varint(static_cast<std::uint64_t>(loaded.consumer.seen_ms));
+      out.varint(loaded.consumer.pending);
+      OSTRAKA_TRY(put(consumer_key(head_.number, number), value));
+    }
+  }
+  if (!std::exchange(changed_, false)) {
+    return {};
+  }
+  std::string value;
+  base::Writer out(value);
+  out.varint(head_.number);
+  write_id(out, head_.last);
+  out.varint(static_cast<std::uint64_t>(head_.read) + 1);
+  out.varint(head_.pending);
+  out.varint(head_.consumers);
+  out.varint(head_.last_consumer);
+  write_id(out, head_.oldest);
+  write_id(out, head_.newest);
+  out.varint(head_.acknowledged);
+  return put(group_key(name_), value);
+}
+
+base::Status StreamGroup::remove() {
+  StreamHead& stream = stream_.change_head();
+  --stream.groups;
+  OSTRAKA_TRY(erase(group_key(name_)));
+  if (head_.consumers > 0) {
+    ++stream.left_behind;
+    OSTRAKA_TRY(put(row_key(Row::left_behind, head_.number), {}));
+  }
+  return {};
+}
+
+// A walk begins where the last one ended, not among what it has removed.
+base::Status StreamGroup::sweep(Stream& stream) {
+  Collection& rows = stream.collection();
+  std::string row;
+  std::string from;
+  {
+    const std::string first(1, static_cast<char>(Row::left_behind));
+    const ElementWalk walk(rows, Part::others, ElementWalk::Direction::forward, first,
+                           behind(first));
+    OSTRAKA_TRY(walk.status());
+    if (!walk.valid()) {
+      return base::fail(base::ErrorCode::corruption, "a group that was left behind is missing");
+    }
+    row = walk.key();
+    from = walk.value();
+  }
+  std::vector<std::string> swept;
+  for (const Row kind : kRowsOfGroup) {
+    const std::string prefix = static_cast<char>(kind) + row.substr(1);
+    const std::string end = behind(prefix);
+    if (from >= end || swept.size() == kSweptRows) {
+      continue;
+    }
+    ElementWalk walk(rows, Part::others, ElementWalk::Direction::forward, std::max(from, prefix),
+                     end);
+    for (; walk.valid() && swept.size() < kSweptRows; walk.next()) {
+      swept.emplace_back(walk.key());
+    }
+    OSTRAKA_TRY(walk.status());
+  }
+  for (const std::string& key : swept) {
+    OSTRAKA_TRY(rows.remove(Part::others, key));
+  }
+  if (swept.size() == kSweptRows) {
+    OSTRAKA_TRY(rows.put(Part::others, row, swept.back()));
+  } else {
+    --stream.change_head().left_behind;
+    OSTRAKA_TRY(rows.remove(Part::others, row));
+  }
+  return {};
+}
+
+ElementWalk StreamGroup::walk_groups(const Stream& stream) {
+  const std::string first(1, static_cast<char>(Row::group));
+  return {stream.collection(), Part::others, ElementWalk::Direction::forward, first, behind(first)};
+}
+
+base::Result<std::vector<std::string>> StreamGroup::names(const Stream& stream) {
+  std::vector<std::string> names;
+  ElementWalk walk = walk_groups(stream);
+  for (; walk.valid() && names.size() <= kElementsMax; walk.next()) {
+    names.emplace_back(name_at(walk));
+  }
+  OSTRAKA_TRY(walk.status());
+  return names;
+}
+
+base::Result<std::optional<std::uint64_t>> StreamGroup::find_consumer(base::ByteView name) {
+  OSTRAKA_ASSIGN(const auto value,
+                 stream_.collection().find(Part::others, name_key(head_.number, name)));
+  return value.has_value() ? std::optional(base::Reader(*value).varint()) : std::nullopt;
+}
+
+base::Result<GroupConsumer> StreamGroup::read_consumer(std::uint64_t number) {
+  OSTRAKA_ASSIGN(const auto value,
+                 stream_.collection().find(Part::others, consumer_key(head_.number, number)));
+  base::Reader in(value.value_or(base::ByteView()));
+  GroupConsumer consumer;
+  consumer.name = in.bytes();
+  consumer.seen_ms = static_cast<std::int64_t>(in.varint());
+  consumer.pending = in.varint();
+  if (!in.finished()) {
+    return base::fail(base::ErrorCode::corruption, "consumer of a stream");
+  }
+  return consumer;
+}
+
+base::Result<StreamGroup::Loaded*> StreamGroup::load_consumer(std::uint64_t number) {
+  const auto [place, is_new] = consumers_.try_emplace(number);
+  if (is_new) {
+    OSTRAKA_ASSIGN(place->second.consumer, read_consumer(number));
+  }
+  return &place->second;
+}
+
+base::Result<const GroupConsumer*> StreamGroup::consumer(std::uint64_t number) {
+  OSTRAKA_ASSIGN(const Loaded* const loaded, load_consumer(number));
+  return &loaded->consumer;
+}
+
+ElementWalk StreamGroup::walk_consumers() const {
+  const std::string first = row_key(Row::name, head_.number);
+  return {stream_.collection(), Part::others, ElementWalk::Direction::forward, first,
+          behind(first)};
+}
+
+base::Result<std::vector<std::uint64_t>> StreamGroup::consumers() const {
+  std::vector<std::uint64_t> numbers;
+  ElementWalk walk = walk_consumers();
+  for (; walk.valid() && numbers.size() <= kElementsMax; walk.next()) {
+    numbers.push_back(number_at(walk));
+  }
+  OSTRAKA_TRY(walk.status());
+  return numbers;
+}
+
+base::Result<std::uint64_t> StreamGroup::meet_consumer(base::ByteView name, std::int64_t now_ms) {
+  OSTRAKA_ASSIGN(const auto found, find_consumer(name));
+  if (found.has_value()) {
+    OSTRAKA_ASSIGN(Loaded* const loaded, load_consumer(*found));
+    loaded->consumer.seen_ms = now_ms;
+    loaded->changed = true;
+    return *found;
+  }
+  Head& head = change_head();
+  ++head.consumers;
+  const std::uint64_t number = ++head.last_consumer;
+  consumers_[number] = {.consumer = {.name = std::string(name), .seen_ms = now_ms, .pending = 0},
+                        .changed = true};
+  std::string value;
+  base::Writer(value).varint(number);
+  OSTRAKA_TRY(put(name_key(head_.number, name), value));
+  return number;
+}
+
+base::Result<bool> StreamGroup::remove_consumer(std::uint64_t number) {
+  OSTRAKA_ASSIGN(const Loaded* const loaded, load_consumer(number));
+  if (loaded->consumer.pending > kElementsMax) {
+    return false;
+  }
+  std::vector<StreamId> ids;
+  Walk walk = this->walk({}, number);
+  for (; walk.valid(); walk.next()) {
+    ids.push_back(walk.id());
+  }
+  OSTRAKA_TRY(walk.status());
+  for (const StreamId id : ids) {
+    OSTRAKA_TRY(release(id, {.consumer = number, .delivered_ms = 0, .times = 0}));
+  }
+  OSTRAKA_TRY(erase(name_key(head_.number, loaded->consumer.name)));
+  OSTRAKA_TRY(erase(consumer_key(head_.number, number)));
+  consumers_.erase(number);
+  --change_head().consumers;
+  return true;
+}
+
+base::Result<std::optional<PendingEntry>> StreamGroup::find_pending(StreamId id) {
+  if (head_.pending == 0 || id < head_.oldest || id > head_.newest) {
+    return std::nullopt;
+  }
+  OSTRAKA_ASSIGN(const auto value,
+                 stream_.collection().find(Part::others, pending_key(head_.number, id)));
+  if (!value.has_value()) {
+    return std::nullopt;
+  }
+  OSTRAKA_ASSIGN(const PendingEntry entry, decode_pending(*value));
+  return entry;
+}
+
+base::Status StreamGroup::change_pending(std::uint64_t consumer, bool gets_one) {
+  OSTRAKA_ASSIGN(Loaded* const loaded, load_consumer(consumer));
+  loaded->consumer.pending += gets_one ? 1 : std::uint64_t(0) - 1;
+  loaded->changed = true;
+  return {};
+}
+
+base::Status StreamGroup::assign(StreamId id, const std::optional<PendingEntry>& old,
+                                 const PendingEntry& entry) {
+  if (!old.has_value()) {
+    Head& head = change_head();
+    head.oldest = head.pending == 0 ? id : std::min(head.oldest, id);
+    head.newest = head.pending == 0 ? id : std::max(head.newest, id);
+    ++head.pending;
+  }
+  if (!old.has_value() || old->consumer != entry.consumer) {
+    if (old.has_value()) {
+      OSTRAKA_TRY(erase(owned_key(head_.number, old->consumer, id)));
+      OSTRAKA_TRY(change_pending(old->consumer, false));
+    }
+    OSTRAKA_TRY(put(owned_key(head_.number, entry.consumer, id), {}));
+    OSTRAKA_TRY(change_pending(entry.consumer, true));
+  }
+  return put(pending_key(head_.number, id), encode_pending(entry));
+}
+
+base::Status StreamGroup::release(StreamId id, const PendingEntry& entry) {
+  OSTRAKA_TRY(erase(pending_key(head_.number, id)));
+  OSTRAKA_TRY(erase(owned_key(head_.number, entry.consumer, id)));
+  OSTRAKA_TRY(change_pending(entry.consumer, false));
+  Head& head = change_head();
+  --head.pending;
+  if (++head.acknowledged < kPassedMax || head.pending == 0) {
+    return {};
+  }
+  head.acknowledged = 0;
+  const Walk walk = this->walk(head.oldest, std::nullopt);
+  OSTRAKA_TRY(walk.status());
+  if (!walk.valid()) {
+    return base::fail(base::ErrorCode::corruption,
+                      "a group has fewer pending entries than it says");
+  }
+  head.oldest = walk.id();
+  return {};
+}
+
+StreamGroup::Walk StreamGroup::walk(StreamId first, std::optional<std::uint64_t> consumer) const {
+  const std::string prefix = consumer.has_value() ? owned_prefix(head_.number, *consumer)
+                                                  : row_key(Row::pending, head_.number);
+  std::string lower = prefix;
+  codec::append_stream_id(lower, std::max(first, head_.oldest));
+  std::string upper = prefix;
+  codec::append_stream_id(upper, head_.newest);
+  upper.push_back('\0');
+  const bool is_empty = head_.pending == 0 || upper < lower;
+  return {stream_.collection(), lower, is_empty ? lower : upper};
+}
+
+base::Result<StreamId> StreamGroup::last_pending() const {
+  const std::string lower = pending_key(head_.number, head_.oldest);
+  const ElementWalk walk(stream_.collection(), Part::others, ElementWalk::Direction::reverse, lower,
+                         pending_key(head_.number, head_.newest) + '\0');
+  OSTRAKA_TRY(walk.status());
+  if (!walk.valid()) {
+    return base::fail(base::ErrorCode::corruption,
+                      "a group has fewer pending entries than it says");
+  }
+  const base::ByteView key = walk.key();
+  return codec::decode_stream_id(key.substr(key.size() - codec::kStreamIdBytes));
+}
+
+}  // namespace ostraka::kv

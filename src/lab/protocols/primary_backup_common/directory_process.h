@@ -1,0 +1,40 @@
+// The directory, as far as one shard needs it: a register on stable storage that takes an
+// appointment only over the one before it. In the product that is the home shard, under consensus.
+//
+// Threads: none.
+#pragma once
+
+#include "lab/core/process.h"
+#include "lab/protocols/engine/node_process.h"
+#include "model/primary_config.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+namespace ostraka::lab::appointed {
+
+class DirectoryProcess final : public Process {
+ public:
+  struct Options {
+    std::shared_ptr<const model::Appointment> first;
+    std::uint32_t processes = 0;  // of the run: all others are told
+    int step = 0;                 // of the algorithm on the page
+    std::shared_ptr<engine::Watch> watch;
+  };
+
+  DirectoryProcess(const Birth& birth, Options options);
+  void step(const Event& event, Effects& effects) override;
+
+ private:
+  void on_message(ProcessId from, const Message& message, Effects& effects);
+  void record(model::Appointment next, Effects& effects);
+  void tell_all(const char* kind, Effects& effects) const;
+
+  ProcessId self_;
+  Options options_;
+  model::Appointment recorded_;
+  std::optional<model::Appointment> writing_;
+};
+
+}  // namespace ostraka::lab::appointed

@@ -1,0 +1,104 @@
+#include "leaderless/backup/merged_page.h"
+
+#include "leaderless/repair/merkle_tree.h"
+#include "leaderless/messages.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace ostraka::leaderless {
+namespace {
+
+class GatheredPages : public ::testing::Test {
+ protected:
+  struct Written {
+    std::map<std::string, codec::GatheredKey> keys;
+    std::string position;
+    std::string cursor;
+  };
+
+  static std::string place(std::uint32_t partition, const std::string& key) {
+    return partition_begin(partition) + "position of " + key;
+  }
+  static Record value_of(std::uint64_t actor, Stamp stamp, const std::string& value) {
+    Record record;
+    record.seen.add({stamp, Actor(actor)});
+    record.versions.push_back({.dot = {stamp, Actor(actor)}, .value = value});
+    return record;
+  }
+  static Record share_of(std::uint64_t actor, std::uint64_t total) {
+    Record record;
+    record.tallies.push_back({.first = {1, Actor(actor)}, .counted = {1, total}});
+    return record;
+  }
+
+  void hear(const std::map<std::string, Record>& records, const std::string& stopped = {}) {
+    std::string pairs;
+    for (const auto& [position, record] : records) {
+      append_pair(pairs, position, encode(record));
+    }
+    ASSERT_TRUE(page_.add(pairs, stopped, 0).has_value());
+  }
+  Written written() {
+    std::string encoded;
+    codec::ResultWriter results(encoded);
+    page_.write({}, results);
+    const codec::PastRows rows =
+        codec::read_gathered_rows(encoded).value_or(codec::GatheredRows()).rows;
+    Written all{{}, std::string(rows.position), std::string(rows.cursor)};
+    for (const Pair& pair : pairs_in(rows.rows).value_or(std::vector<Pair>())) {
+      all.keys[std::string(pair.key)] =
+          codec::decode_gathered_key(pair.value).value_or(codec::GatheredKey());
+    }
+    return all;
+  }
+
+  GatheredPage page_ = GatheredPage::at({}, "\x08", model::ConflictRule::siblings).value();
+};
+
+TEST_F(GatheredPages, HaveWhatNoCopyHasAlone) {
+  Record timed = value_of(1, 20, "eggs");
+  timed.lifetime = {20, 777};
+  Record removed = value_of(1, 5, "old");
+  removed.clear();
+  hear({{place(0, "cart"), timed}, {place(1, "n"), share_of(1, 3)}, {place(2, "gone"), removed}});
+  hear({{place(0, "cart"), value_of(2, 10, "milk")},
+        {place(1, "n"), share_of(2, 4)},
+        {place(2, "gone"), value_of(1, 5, "old")}});
+  EXPECT_EQ(written().keys,
+            (std::map<std::string, codec::GatheredKey>{{place(0, "cart"), {777, {"milk", "eggs"}}},
+                                                       {place(1, "n"), {0, {"7"}}}}));
+}
+
+TEST_F(GatheredPages, EndWhereTheFirstNodeHasStopped) {
+  hear({{place(1, "a"), value_of(1, 1, "v")}, {place(3, "b"), value_of(1, 1, "stale")}});
+  hear({}, place(3, "b"));
+  hear({}, place(5, "c"));
+  const Written page = written();
+  EXPECT_THAT(page.keys, ::testing::ElementsAre(::testing::Key(place(1, "a"))));
+  EXPECT_EQ(page.position, place(3, "b"));
+  EXPECT_EQ(page.cursor, "\x03");
+}
+
+TEST_F(GatheredPages, OfAnEmptyKeyspaceAreFewAndEnd) {
+  int pages = 1;
+  for (Written page = written(); !page.cursor.empty() && pages < 100; page = written(), ++pages) {
+    page_ = GatheredPage::at(page.position, page.cursor, model::ConflictRule::siblings).value();
+  }
+  EXPECT_EQ(pages, 19);
+}
+
+TEST_F(GatheredPages, RefuseWhatWouldNeverEnd) {
+  for (const std::string& cursor : {std::string(1, '\0'), std::string("A"), std::string("\1\1")}) {
+    EXPECT_FALSE(GatheredPage::at({}, cursor, model::ConflictRule::siblings).has_value());
+  }
+  page_ = GatheredPage::at(place(3, "b"), {}, model::ConflictRule::siblings).value();
+  EXPECT_FALSE(page_.add({}, place(3, "b"), 0).has_value());
+}
+
+}  // namespace
+}  // namespace ostraka::leaderless

@@ -1,0 +1,160 @@
+#include "leaderless/repair/hinted_handoff.h"
+
+#include "base/assert.h"
+#include "codec/cluster/position.h"
+#include "leaderless/requests/responder.h"
+#include "leaderless/repair/merkle_tree.h"
+
+#include <algorithm>
+
+namespace ostraka::leaderless {
+namespace {
+
+constexpr std::size_t kOfferedRecordsMax = 512;
+constexpr std::size_t kOfferedBytesUsual = 256U << 10;
+// Between two passes; the longer one when too few owners were there to take everything.
+constexpr base::Duration kPassPause = base::Duration::milliseconds(200);
+constexpr base::Duration kVainPassPause = base::Duration::seconds(5);
+
+bool has_strays_in(const Context& context, const Keyspace& keyspace, const MerkleTree& tree,
+                   std::uint32_t partition) {
+  return tree.hash(Level::partition, partition) != 0 &&
+         !keyspace.owners.has(partition, context.self());
+}
+
+// As many as any write waits for, but for one to all.
+bool is_safe_with(const std::set<model::NodeId>& takers, Nodes owners, std::size_t write_quorum) {
+  const auto count = static_cast<std::size_t>(std::ranges::count_if(
+      owners, [&takers](model::NodeId owner) { return takers.contains(owner); }));
+  return count >= std::min(owners.size(), std::max(write_quorum, owners.size() / 2 + 1));
+}
+
+}  // namespace
+
+std::size_t partitions_with_strays(const Context& context, const Keyspace& keyspace) {
+  const MerkleTree& tree = context.shelf.stored().tree(keyspace.id());
+  std::size_t count = 0;
+  for (std::uint32_t partition = 0; partition < kPartitions; ++partition) {
+    count += has_strays_in(context, keyspace, tree, partition) ? 1U : 0U;
+  }
+  return count;
+}
+
+HandOff::HandOff(Context& context)
+    : context_(context), timer_(context.environment.executor.make_timer([this] { step(); })) {}
+
+void HandOff::look() {
+  const base::Instant now = context_.now();
+  if (offer_.id != 0) {
+    std::erase_if(offer_.awaited,
+                  [this](model::NodeId node) { return !context_.liveness.is_live(node); });
+    if (offer_.awaited.empty() || now - offer_.at >= kBackgroundPatience) {
+      conclude();
+    }
+  } else if (!is_passing_ && now >= again_at_) {
+    is_passing_ = true;
+    pass_ = {};
+    step();
+  }
+}
+
+void HandOff::step() {
+  for (auto at = context_.keyspaces.lower_bound(pass_.keyspace); at != context_.keyspaces.end();
+       ++at) {
+    if (pass_.keyspace != at->first) {
+      pass_ = {.keyspace = at->first, .has_left_some = pass_.has_left_some};
+    }
+    if (find_strays(at->second)) {
+      if (offer(at->second).has_value()) {
+        return;
+      }
+      pass_.has_left_some = true;
+      break;
+    }
+  }
+  is_passing_ = false;
+  again_at_ = context_.now() + (pass_.has_left_some ? kVainPassPause : kPassPause);
+}
+
+// The pass goes on to a partition that has some, and an owner who is there.
+bool HandOff::find_strays(const Keyspace& keyspace) {
+  const MerkleTree& tree = context_.shelf.stored().tree(keyspace.id());
+  const auto is_live = [this](model::NodeId node) { return context_.liveness.is_live(node); };
+  for (; pass_.partition < kPartitions; ++pass_.partition, pass_.goes_on.clear()) {
+    if (has_strays_in(context_, keyspace, tree, pass_.partition) &&
+        std::ranges::any_of(keyspace.owners.all(pass_.partition), is_live)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+base::Status HandOff::offer(const Keyspace& keyspace) {
+  OSTRAKA_TRY(context_.shelf.write_out());
+  Offer next{.id = context_.next_id(Asker::hand_off),
+             .epoch = keyspace.epoch(),
+             .partition = pass_.partition,
+             .at = context_.now()};
+  std::string pairs;
+  const auto add = [&](base::ByteView position, base::ByteView record) {
+    if (next.records.size() == kOfferedRecordsMax || pairs.size() >= kOfferedBytesUsual) {
+      return false;
+    }
+    const base::ByteView key = codec::key_at(model::Partition::ring, position);
+    next.records.emplace_back(key, hash_of(key, record));
+    append_pair(pairs, key, record);
+    return true;
+  };
+  const std::string from = std::max(pass_.goes_on, partition_begin(next.partition));
+  RowWalk rows = context_.shelf.walk(keyspace.id(), RowKind::record);
+  OSTRAKA_ASSIGN(pass_.goes_on, rows.visit(from, partition_begin(next.partition + 1), add));
+  pass_.partition += pass_.goes_on.empty() ? 1U : 0U;
+  for (const model::NodeId owner : keyspace.owners.all(next.partition)) {
+    if (context_.liveness.is_live(owner)) {
+      next.awaited.insert(owner);
+      next.bytes += pairs.size();
+      context_.send(owner, keyspace, {.kind = Kind::offer, .id = next.id, .body = pairs});
+    }
+  }
+  offer_ = std::move(next);
+  return {};
+}
+
+void HandOff::on_answer(model::NodeId from, const Message& answer) {
+  if (answer.id != offer_.id || offer_.awaited.erase(from) == 0) {
+    return;
+  }
+  if (answer.kind == Kind::done) {
+    offer_.taken_by.insert(from);
+  }
+  if (offer_.awaited.empty()) {
+    conclude();
+  }
+}
+
+void HandOff::conclude() {
+  const Offer over = std::exchange(offer_, {});
+  timer_->arm(context_.now() + context_.rest_after(over.bytes));
+  Keyspace* const keyspace = context_.find(pass_.keyspace);
+  if (keyspace == nullptr || keyspace->epoch() != over.epoch) {
+    return;
+  }
+  const std::size_t quorum = keyspace->definition.write_quorum;
+  if (!is_safe_with(over.taken_by, keyspace->owners.now(over.partition), quorum) ||
+      !is_safe_with(over.taken_by, keyspace->owners.next(over.partition), quorum)) {
+    pass_.has_left_some = true;
+    return;
+  }
+  OSTRAKA_ASSERT(!keyspace->owners.has(over.partition, context_.self()),
+                 "an owner never gives its records away");
+  OSTRAKA_ASSERT(!over.taken_by.empty(), "a hint is deleted only when an owner has it");
+  // Its next write to one of these keys would not have its earlier ones before it.
+  keyspace->writer.actors[over.partition] = context_.new_actor();
+  for (const auto& [key, hash] : over.records) {
+    // What has changed meanwhile, or cannot be read, is met by the next pass.
+    context_.counters.handed_off +=
+        forget(context_, *keyspace, key, hash).value_or(false) ? 1U : 0U;
+  }
+}
+
+}  // namespace ostraka::leaderless

@@ -1,0 +1,485 @@
+#include "leaderless/requests/coordinator.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/command/result_value.h"
+#include "leaderless/requests/key_scan.h"
+#include "leaderless/requests/key_commands.h"
+#include "leaderless/repair/merkle_tree.h"
+
+#include <algorithm>
+
+namespace ostraka::leaderless {
+namespace {
+
+constexpr std::size_t kRunsMax = 16'384;
+constexpr std::size_t kRunBytesMax = 128U << 20;
+// No request lasts longer, whatever its client allows: Options::grace counts on it.
+constexpr base::Duration kRunMax = base::Duration::seconds(5);
+// A connection that was reset is back by then.
+constexpr base::Duration kQuorumPatience = base::Duration::milliseconds(300);
+// So long after its start a node has not yet found the others, rather than lost them.
+constexpr base::Duration kAcquainted = base::Duration::seconds(1);
+
+std::size_t bytes_of(const Request& request) {
+  return request.operation.key.size() + request.operation.value.size();
+}
+
+// The last refusal of a replica names the cause better, unless it is about the epoch.
+base::Error reason_of_failure(const std::optional<base::Error>& refusal) {
+  const bool is_of_disk = refusal.has_value() && refusal->code != base::ErrorCode::stale_epoch &&
+                          base::certainty_of(refusal->code) == base::Certainty::definite;
+  return is_of_disk ? *refusal : base::Error{base::ErrorCode::no_quorum, {}};
+}
+
+base::Error was_dropped() { return {base::ErrorCode::not_found, "the keyspace was dropped"}; }
+
+}  // namespace
+
+void Coordinator::start(Request request, OnDone on_done) {
+  const base::Instant now = context_.now();
+  const codec::Operation& operation = request.operation;
+  if (is_gathering(operation)) {
+    gatherer_.start(operation, request.deadline,
+                    [done = std::move(on_done)](base::Result<std::string> page) mutable {
+                      done(std::move(page), {});
+                    });
+    return;
+  }
+  if (!is_of_one_key(operation) && !is_walk(operation)) {
+    on_done(base::fail(base::ErrorCode::unsupported, "in a leaderless keyspace"), {});
+    return;
+  }
+  if (is_stopped_ || now >= request.deadline || runs_.size() >= kRunsMax ||
+      bytes_ >= kRunBytesMax) {
+    on_done(base::fail(is_stopped_ ? base::ErrorCode::shutting_down : base::ErrorCode::busy), {});
+    return;
+  }
+  request.deadline = std::min(request.deadline, now + kRunMax);
+  bytes_ += bytes_of(request);
+  const std::uint32_t leaf = is_walk(operation) ? leaf_at(operation.key) : leaf_of(operation.key);
+  begin(runs_.emplace_hint(runs_.end(), context_.next_id(Asker::coordinator),
+                           Run{.request = std::move(request),
+                               .on_done = std::move(on_done),
+                               .partition = leaf / kLeavesOfPartition,
+                               .began = now}));
+}
+
+Coordinator::At Coordinator::renumber(At at) {
+  Runs::node_type run = runs_.extract(at);
+  run.key() = context_.next_id(Asker::coordinator);
+  run.mapped().asked_at = context_.now();
+  return runs_.insert(runs_.end(), std::move(run));
+}
+
+// Those that are there now; the work may end any, and begin others.
+void Coordinator::for_each_run(const std::function<void(At)>& work) {
+  const std::uint64_t last = runs_.empty() ? 0 : runs_.rbegin()->first;
+  for (auto at = runs_.begin(); at != runs_.end() && at->first <= last;) {
+    const std::uint64_t id = at->first;
+    work(at);
+    at = runs_.upper_bound(id);
+  }
+}
+
+Keyspace& Coordinator::keyspace_of(const Run& run) const {
+  Keyspace* const keyspace = context_.find(run.request.operation.keyspace);
+  OSTRAKA_ASSERT(keyspace != nullptr, "requests end when their keyspace is dropped");
+  return *keyspace;
+}
+
+void Coordinator::begin(At at) {
+  at = renumber(at);
+  Run& run = at->second;
+  OSTRAKA_ASSERT(run.phase != Phase::writing, "a write that was made is never made again");
+  run.phase = Phase::resting;
+  const Keyspace* const keyspace = context_.find(run.request.operation.keyspace);
+  if (keyspace == nullptr) {
+    give_up(at, {base::ErrorCode::busy, "this node cannot read its copy of the keyspace"});
+  } else if (const model::NodeId other = better_coordinator(run, *keyspace); !other.is_none()) {
+    forward(at, *keyspace, other);
+  } else if (!is_walk(run.request.operation)) {
+    begin_reading(at, *keyspace);
+  } else if (is_among(keyspace->owners.now(run.partition), context_.self())) {
+    // What the client has just written may be durable at others only.
+    run.phase = Phase::walking;
+    awaiting_disk_.emplace_back(context_.shelf.last(), at->first);
+    on_durable();
+  }
+}
+
+void Coordinator::begin_reading(At at, const Keyspace& keyspace) {
+  Run& run = at->second;
+  const base::Result<const Kept*> kept =
+      context_.shelf.find(keyspace.id(), run.request.operation.key);
+  base::Result<Record> record =
+      kept.has_value() ? decode_record((*kept)->bytes) : std::unexpected(kept.error());
+  if (!record.has_value()) {
+    give_up(at, {base::ErrorCode::busy, "this node's copy: " + record.error().to_string()});
+    return;
+  }
+  run.phase = Phase::reading;
+  run.kept = **kept;
+  run.record = *std::move(record);
+  run.floor.reset();
+  if (may_write(run.request) && run.may_fold) {
+    const std::int64_t old_ms = context_.wall_ms() - context_.options.actor_age.as_milliseconds();
+    run.floor = floor_for(run.record.seen,
+                          static_cast<Stamp>(std::max<std::int64_t>(old_ms, 0)) * kStampsPerMs);
+    run.floor = run.floor.has_value() && context_.is_calm(keyspace) ? run.floor : std::nullopt;
+  }
+  run.quorum.seat(keyspace.owners, run.partition,
+                  run.floor.has_value() ? router::Copies::all : run.request.level,
+                  keyspace.definition.read_quorum, context_.self());
+  if (!run.request.grantor.is_none()) {
+    ask_for_lease(at, keyspace);
+  }
+  advance(at);
+}
+
+void Coordinator::begin_storing(At at, const Keyspace& keyspace) {
+  at = renumber(at);
+  Run& run = at->second;
+  OSTRAKA_ASSERT(run.phase > Phase::reading, "a record is read before it is stored");
+  const Definition& definition = keyspace.definition;
+  run.quorum.seat(keyspace.owners, run.partition, run.request.level,
+                  run.phase == Phase::writing ? definition.write_quorum : definition.read_quorum,
+                  context_.self());
+  advance(at);
+}
+
+Standing Coordinator::seat_enough(Run& run, const Keyspace& keyspace) const {
+  for (Seat& seat : run.quorum.seats()) {
+    seat.is_live = context_.liveness.is_live(seat.node);
+  }
+  Standing standing = run.quorum.standing();
+  if (standing.missing == 0 || !run.quorum.is_sloppy() ||
+      context_.now() - context_.started_at < kAcquainted) [[likely]] {
+    return standing;
+  }
+  std::vector<model::NodeId> others = keyspace.owners.preference(run.partition);
+  // A node that has left the ring may be removed at any time, and its hints would be lost with it.
+  if (keyspace.owners.stays(context_.self())) {
+    others.insert(others.begin(), context_.self());
+  }
+  for (const model::NodeId node : others) {
+    if (standing.missing > 0 && context_.liveness.is_live(node) &&
+        run.quorum.find(node) == nullptr) {
+      run.quorum.seat_stand_in(node);
+      standing = run.quorum.standing();
+    }
+  }
+  return standing;
+}
+
+void Coordinator::advance(At at) {
+  Run& run = at->second;
+  OSTRAKA_ASSERT(run.phase >= Phase::reading, "only these phases have a quorum");
+  Keyspace& keyspace = keyspace_of(run);
+  Standing standing = seat_enough(run, keyspace);
+  Seat* const own = run.quorum.find(context_.self());
+  if (own != nullptr && own->answer == Answer::unasked) {
+    ask_here(at, keyspace, *own);
+    standing = run.quorum.standing();
+  }
+  if (run.phase != Phase::reading || own == nullptr || !run.quorum.needs_only(*own)) {
+    ask_others(at, keyspace);
+  }
+  const bool is_hasty =
+      run.phase == Phase::repairing && planted(base::PlantedBug::leaderless_repair_after_reply);
+  if (!standing.is_reached && !is_hasty) {
+    return;
+  }
+  if (run.phase != Phase::reading) {
+    succeed(at, standing.reached);
+  } else if (!lacks_lease(run)) {
+    on_read(at, keyspace, standing.reached);
+  }
+}
+
+// What a write has read need not be durable: the write takes it along.
+void Coordinator::ask_here(At at, const Keyspace& keyspace, Seat& seat) {
+  Run& run = at->second;
+  base::Result<Ticket> ticket = may_write(run.request) ? 0 : run.kept.ticket;
+  if (run.phase != Phase::reading) {
+    ticket = context_.shelf.merge_in(keyspace.id(), keyspace.definition.conflicts,
+                                     run.request.operation.key, run.kept.bytes);
+  }
+  seat.hash = run.kept.hash;
+  if (!ticket.has_value()) {
+    seat.answer = Answer::refused;
+    run.refusal = ticket.error();
+  } else if (*ticket <= context_.shelf.durable()) {
+    seat.answer = Answer::given;
+  } else {
+    seat.answer = Answer::awaited;
+    awaiting_disk_.emplace_back(*ticket, at->first);
+  }
+}
+
+// All at once: no request waits for a node that has just died.
+void Coordinator::ask_others(At at, const Keyspace& keyspace) {
+  Run& run = at->second;
+  Message question{.kind = Kind::put, .id = at->first, .key = run.request.operation.key};
+  if (run.phase == Phase::reading) {
+    question.kind = may_write(run.request) ? Kind::peek : Kind::read;
+    question.number = run.kept.hash;
+  } else {
+    question.body = run.kept.bytes;
+    const Seat* const own = run.quorum.find(context_.self());
+    question.is_unhurried = own != nullptr && run.quorum.needs_only(*own);
+  }
+  for (Seat& seat : run.quorum.seats()) {
+    if (seat.answer == Answer::unasked && seat.is_live) {
+      seat.answer = Answer::awaited;
+      context_.send(seat.node, keyspace, question);
+    }
+  }
+}
+
+void Coordinator::on_answer(model::NodeId from, const Message& answer) {
+  const auto at = runs_.find(answer.id);
+  if (at == runs_.end() || at->second.phase == Phase::resting) {
+    return;
+  }
+  Run& run = at->second;
+  if (run.phase == Phase::forwarded) {
+    on_forwarded_answer(at, answer);
+    return;
+  }
+  Seat* const seat = run.quorum.find(from);
+  if (seat == nullptr || seat->answer == Answer::given) {
+    return;
+  }
+  base::Result<Record> record =
+      answer.kind == Kind::done ? decode_record(answer.body) : std::unexpected(error_in(answer));
+  seat->answer = record.has_value() ? Answer::given : Answer::refused;
+  seat->hash = answer.number;
+  if (!record.has_value()) {
+    run.refusal = std::move(record).error();
+  } else if (!answer.body.empty()) {
+    merge_at(run.record, *std::move(record), keyspace_of(run).definition.conflicts,
+             context_.wall_ms());
+  }
+  advance(at);
+}
+
+void Coordinator::on_durable() {
+  const Ticket durable = context_.shelf.durable();
+  std::vector<std::uint64_t> due;
+  std::erase_if(awaiting_disk_, [&](const std::pair<Ticket, std::uint64_t>& each) {
+    if (each.first <= durable) {
+      due.push_back(each.second);
+    }
+    return each.first <= durable;
+  });
+  for (const std::uint64_t id : due) {
+    const auto at = runs_.find(id);
+    if (at == runs_.end()) {
+      continue;
+    }
+    const codec::Operation& operation = at->second.request.operation;
+    if (at->second.phase == Phase::walking) {
+      finish(at, walk_keys(context_, keyspace_of(at->second), operation),
+             {.owners = 1, .stand_ins = 0});
+    } else {
+      Seat* const own = at->second.quorum.find(context_.self());
+      OSTRAKA_ASSERT(own != nullptr, "only a round that includes this node waits for its disk");
+      own->answer = Answer::given;
+      advance(at);
+    }
+  }
+}
+
+void Coordinator::on_read(At at, Keyspace& keyspace, router::Reached reached) {
+  Run& run = at->second;
+  const codec::Operation& operation = run.request.operation;
+  if (may_write(run.request)) {
+    const base::Result<bool> has_written = write(run, keyspace);
+    if (!has_written.has_value()) {
+      give_up(at, has_written.error());
+      return;
+    }
+    if (*has_written) {
+      run.phase = Phase::writing;
+      begin_storing(at, keyspace);
+      return;
+    }
+  } else {
+    codec::ResultWriter results(run.results);
+    carry_out(operation, {.dot = {}, .now_ms = context_.wall_ms()}, run.record, results);
+  }
+  const bool are_equal = std::ranges::all_of(run.quorum.seats(), [&run](const Seat& seat) {
+    return seat.answer != Answer::given || seat.hash == run.kept.hash;
+  });
+  // Equal copies may still lack what the answer tells: that the deadline has passed, or on their
+  // disks what a write has read.
+  const bool tells_more =
+      is_of_session(run.request.level) && (note_expiry(run.record, context_.wall_ms()) ||
+                                           (may_write(run.request) && run.record != Record()));
+  if (are_equal && !tells_more) {
+    succeed(at, reached);
+    return;
+  }
+  // Else the next read, of other copies, could miss what this one has shown.
+  context_.counters.read_repairs += are_equal ? 0 : 1;
+  run.kept.bytes = encode(run.record);
+  run.phase = Phase::repairing;
+  begin_storing(at, keyspace);
+}
+
+// Before the write is made, while the client can still be told that nothing was done.
+base::Status Coordinator::check_write_quorum(const Run& run, const Keyspace& keyspace) const {
+  if (keyspace.definition.write_quorum <= keyspace.definition.read_quorum && run.unable.empty()) {
+    return {};
+  }
+  Run trial{.request = {}, .on_done = {}, .partition = run.partition};
+  trial.quorum.seat(keyspace.owners, run.partition, run.request.level,
+                    keyspace.definition.write_quorum, context_.self());
+  for (Seat& seat : trial.quorum.seats()) {
+    seat.answer = is_among(run.unable, seat.node) ? Answer::refused : seat.answer;
+  }
+  if (seat_enough(trial, keyspace).missing == 0) {
+    return {};
+  }
+  ++context_.counters.without_quorum;
+  return std::unexpected(run.unable.empty() ? base::Error{base::ErrorCode::no_quorum, {}}
+                                            : reason_of_failure(run.refusal));
+}
+
+// False: the operation changes nothing. With an error nothing was done.
+base::Result<bool> Coordinator::write(Run& run, Keyspace& keyspace) {
+  const codec::Operation& operation = run.request.operation;
+  const model::ConflictRule rule = keyspace.definition.conflicts;
+  OSTRAKA_ASSERT(run.phase == Phase::reading && !lacks_lease(run), "a write follows its read");
+  OSTRAKA_TRY(check_write_quorum(run, keyspace));
+  OSTRAKA_TRY(context_.shelf.has_room());
+  // The new dot covers all earlier ones of its actor, which are in the copy here as it is now.
+  OSTRAKA_ASSIGN(const Kept* const kept, context_.shelf.find(keyspace.id(), operation.key));
+  if (kept->hash != run.kept.hash) {
+    OSTRAKA_ASSIGN(Record here, decode_record(kept->bytes));
+    merge_at(run.record, std::move(here), rule, context_.wall_ms());
+  }
+  const Writing writing{.dot = context_.next_dot(keyspace, run.partition, run.record),
+                        .now_ms = context_.wall_ms(),
+                        .rule = rule,
+                        .clocks_apart_ms = context_.options.actor_age.as_milliseconds()};
+  codec::ResultWriter results(run.results);
+  if (!carry_out(operation, writing, run.record, results)) {
+    return false;
+  }
+  if (run.floor.has_value() && context_.is_calm(keyspace)) {
+    run.record.seen.raise_floor(*run.floor);
+    ++context_.counters.folded;
+  }
+  if (!is_well_formed(run.record)) {
+    return base::fail(base::ErrorCode::malformed, "the record that this write would leave");
+  }
+  OSTRAKA_ASSERT(run.record.highest_stamp() >= writing.dot.stamp,
+                 "the record has the stamp of this write, so its actor never uses it again");
+  keyspace.writer.last = run.record.highest_stamp();
+  run.kept.bytes = encode(run.record);
+  OSTRAKA_TRY(context_.shelf.put(keyspace.id(), operation.key, run.kept.bytes));
+  return true;
+}
+
+void Coordinator::on_connection(model::NodeId node) {
+  for_each_run([this, node](At at) {
+    Run& run = at->second;
+    Seat* const seat = run.phase >= Phase::reading ? run.quorum.find(node) : nullptr;
+    if (seat != nullptr && seat->answer != Answer::given) {
+      seat->answer = Answer::unasked;
+      advance(at);
+    } else if (run.phase == Phase::forwarded && run.forwarding.to == node) {
+      on_coordinator_lost(at);
+    }
+  });
+}
+
+// Answers of the epoch before do not count: those who gave them may be owners no more.
+void Coordinator::on_defined(model::KeyspaceId keyspace) {
+  for_each_run([this, keyspace](At at) {
+    const Run& run = at->second;
+    if (run.request.operation.keyspace != keyspace) {
+      return;
+    }
+    const Keyspace* const now = context_.find(keyspace);
+    if (now == nullptr) {
+      finish(at, std::unexpected(was_dropped()), {});
+    } else if (run.phase > Phase::reading) {
+      begin_storing(at, *now);
+    } else if (run.phase != Phase::forwarded) {
+      begin(at);
+    }
+  });
+}
+
+void Coordinator::look() {
+  for_each_run([this](At at) { look_at(at); });
+}
+
+void Coordinator::look_at(At at) {
+  Run& run = at->second;
+  if (run.phase == Phase::forwarded) {
+    look_at_forwarded(at);
+    return;
+  }
+  const base::Instant now = context_.now();
+  const Keyspace& keyspace = keyspace_of(run);
+  const bool is_overdue = now - run.asked_at >= kAskAgain;
+  const bool lacks_nodes = run.phase >= Phase::reading && seat_enough(run, keyspace).missing > 0;
+  if (run.phase == Phase::reading && run.floor.has_value() && (lacks_nodes || is_overdue)) {
+    run.may_fold = false;
+    begin(at);
+  } else if (now >= run.request.deadline || (lacks_nodes && now - run.began >= kQuorumPatience) ||
+             (run.phase == Phase::resting && now - run.began >= kAcquainted)) {
+    ++context_.counters.without_quorum;
+    give_up(at, reason_of_failure(run.refusal));
+  } else if (run.phase == Phase::resting ||
+             (run.phase == Phase::reading && (lacks_nodes || has_waited_for_lease(run)))) {
+    begin(at);
+  } else if (run.phase >= Phase::reading) {
+    for (Seat& seat : run.quorum.seats()) {
+      const bool is_lost = seat.answer == Answer::awaited && seat.node != context_.self();
+      if (is_overdue && (is_lost || seat.answer == Answer::refused)) {
+        seat.answer = Answer::unasked;
+      }
+    }
+    run.asked_at = is_overdue ? now : run.asked_at;
+    advance(at);
+  }
+}
+
+void Coordinator::stop() {
+  is_stopped_ = true;
+  for_each_run([this](At at) { give_up(at, {base::ErrorCode::shutting_down, {}}); });
+}
+
+// A write that one copy has is not taken back: repair brings it to the others.
+void Coordinator::give_up(At at, const base::Error& reason) {
+  const Run& run = at->second;
+  const bool may_be_done = run.phase == Phase::writing ||
+                           (run.phase == Phase::forwarded && run.forwarding.may_have_written);
+  finish(at,
+         may_be_done ? base::fail(base::ErrorCode::unknown_outcome, reason.to_string())
+                     : std::unexpected(reason),
+         {});
+}
+
+void Coordinator::succeed(At at, router::Reached reached) {
+  OSTRAKA_ASSERT(!at->second.results.empty(), "a request that succeeds has a result");
+  Counters& counters = context_.counters;
+  const bool has_written = at->second.phase == Phase::writing;
+  ++(has_written ? counters.writes : counters.reads);
+  (has_written ? counters.sloppy_writes : counters.sloppy_reads) += reached.stand_ins > 0 ? 1 : 0;
+  finish(at, std::move(at->second.results), reached);
+}
+
+void Coordinator::finish(At at, base::Result<std::string> results, router::Reached reached) {
+  const Runs::node_type ended = runs_.extract(at);
+  OSTRAKA_ASSERT(bytes_ >= bytes_of(ended.mapped().request), "each request is counted once");
+  bytes_ -= bytes_of(ended.mapped().request);
+  ended.mapped().on_done(std::move(results), reached);
+}
+
+}  // namespace ostraka::leaderless

@@ -1,0 +1,33 @@
+// Whether something has been waiting for the disk for long. It shows within twice the patience.
+//
+// Threads: a value.
+#pragma once
+
+#include "base/time.h"
+#include "leaderless/storage/journal.h"
+
+namespace ostraka::leaderless {
+
+class SyncWatch {
+ public:
+  // Far below Options::grace.
+  static constexpr base::Duration kPatience = base::Duration::seconds(1);
+
+  // Several times a second.
+  [[nodiscard]] bool hangs(base::Instant now, Ticket last, Ticket durable) {
+    if (durable >= awaited_) {
+      // What came during a long wait may be nearly as old.
+      was_late_ = now - since_ >= kPatience && durable < last;
+      awaited_ = last;
+      since_ = now;
+    }
+    return was_late_ || now - since_ >= kPatience;
+  }
+
+ private:
+  Ticket awaited_ = 0;
+  base::Instant since_;
+  bool was_late_ = false;
+};
+
+}  // namespace ostraka::leaderless

@@ -1,0 +1,484 @@
+#include "node/lifecycle/node_impl.h"
+
+#include "admin/http_routes.h"
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "cluster/membership/engine_choice.h"
+#include "cluster/membership/members.h"
+#include "cluster/membership/wildcard_address.h"
+#include "node/client_listeners.h"
+#include "node/recovery/contribution.h"
+#include "node/lifecycle/startup_reserve.h"
+#include "node/redis/redis_front_end.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ostraka::node {
+
+namespace {
+
+// A folder that somebody uses for something else is not filled with a database.
+base::Status refuse_foreign_files(port::FileSystem& files) {
+  // What a first start may leave when it is interrupted, and what a fresh file system has.
+  constexpr std::array<std::string_view, 5> kFresh{"LOCK", "origin", "origin.new", "IDENTITY.new",
+                                                   "lost+found"};
+  OSTRAKA_ASSIGN(const std::vector<std::string> names, files.list("."));
+  std::string foreign;
+  for (const std::string& name : names) {
+    if (name == "IDENTITY" || name == "wal" || name == kContributionMarker) {
+      return {};  // ours, whole or not
+    }
+    if (std::ranges::find(kFresh, name) == kFresh.end()) {
+      foreign = name;
+    }
+  }
+  if (foreign.empty()) {
+    return {};
+  }
+  return base::fail(base::ErrorCode::already_exists,
+                    fmt::format("the data directory {} holds '{}' and nothing of Ostraka: give "
+                                "--data-dir an empty folder, or one that Ostraka made",
+                                files.root(), foreign));
+}
+
+// Of shards that nobody uses. The home shard never sleeps.
+constexpr base::Duration kSleepAfter = base::Duration::seconds(10);
+
+kv::StateMachineOptions state_of_pieces(const Options& options) {
+  kv::StateMachineOptions state = options.state;
+  state.version_known = options.version_known;
+  return state;
+}
+
+}  // namespace
+
+Node::Impl::Impl(Environment environment, Options options, NodeListener& listener)
+    : context_(std::move(environment), std::move(options), listener),
+      joining_(context_,
+               [this]() -> base::Status {
+                 OSTRAKA_TRY(keep_identity());
+                 return open();
+               }),
+      forming_(context_, [this] { return open_shard(); }),
+      serving_(context_),
+      reporting_(context_, forming_),
+      stopping_(context_, [this] {
+        joining_.stop();
+        forming_.stop();
+        serving_.stop();
+      }) {}
+
+Node::Impl::~Impl() {
+  context_.alive_token.reset();
+  context_.parts.destroy();
+}
+
+base::Status Node::Impl::start() {
+  context_.started_at = context_.now();
+  port::FileSystem& files = context_.environment.files;
+  OSTRAKA_TRY(refuse_foreign_files(files));
+  OSTRAKA_ASSIGN(const std::optional<wal::Identity> stored, wal::open_data_directory(files));
+  return stored.has_value() ? open_known(*stored) : begin_fresh();
+}
+
+base::Status Node::Impl::open_known(const wal::Identity& stored) {
+  const Options& options = context_.options;
+  context_.identity = stored;
+  OSTRAKA_ASSIGN(context_.origin, cluster::read_origin(context_.environment.files));
+  const std::string& name = context_.origin.name;
+  if (name != options.name) {
+    return base::fail(base::ErrorCode::identity_mismatch,
+                      fmt::format("the data directory belongs to node '{}', --name says '{}'", name,
+                                  options.name));
+  }
+  OSTRAKA_ASSIGN(context_.engine, cluster::engine_of_directory(stored.engine, options.engine));
+  if (!options.join.empty()) {
+    context_.log(LogLevel::info, fmt::format("--join {} is ignored: the directory is that of "
+                                             "member '{}' already",
+                                             options.join, name));
+  }
+  return open();
+}
+
+base::Status Node::Impl::begin_fresh() {
+  Options& options = context_.options;
+  wal::Identity& identity = context_.identity;
+  if (options.peer_listen.empty()) {
+    options.peer_listen = kPeerListen;
+  }
+  context_.origin.name = options.name;
+  OSTRAKA_ASSIGN(context_.engine, cluster::engine_asked_for(options.engine));
+  identity.engine = context_.engine->number;
+  identity.incarnation = model::Incarnation(context_.prng.next() | 1U);
+  if (planted(base::PlantedBug::node_wiped_voter_votes)) {
+    identity.incarnation = model::Incarnation(1);
+  }
+  if (!options.join.empty()) {
+    OSTRAKA_TRY(announce_on_disk());
+    joining_.begin();
+    return {};
+  }
+  OSTRAKA_ASSIGN(const bool contributes, context_.environment.files.exists(kContributionMarker));
+  if (contributes) {
+    return base::fail(base::ErrorCode::identity_mismatch,
+                      "the data directory holds replicas for a recovered cluster ('ostraka recover "
+                      "--contribute'): start with --join and the address of one of its members");
+  }
+  OSTRAKA_TRY(initialise());
+  return open();
+}
+
+// Who asks to be admitted stands on the disk first. One that dies before it hears the answer would
+// else come back as somebody else, with a name that is taken.
+base::Status Node::Impl::announce_on_disk() {
+  const Options& options = context_.options;
+  model::Incarnation& own = context_.identity.incarnation;
+  if (const base::Result<cluster::Origin> before = cluster::read_origin(context_.environment.files);
+      before.has_value() && before->joined && before->name == options.name) {
+    const std::vector<model::Member> members = cluster::all_members(before->members);
+    const auto self = std::ranges::find(members, options.name, &model::Member::name);
+    if (self != members.end() && !self->incarnation.is_none()) {
+      own = self->incarnation;
+      return {};
+    }
+  }
+  cluster::Origin asking{.name = options.name, .joined = true, .members = {}};
+  asking.members.learners.push_back({.id = {},
+                                     .incarnation = own,
+                                     .name = options.name,
+                                     .peer_address = context_.first_address()});
+  return cluster::write_origin(context_.environment.files, asking);
+}
+
+base::Status Node::Impl::initialise() {
+  const Options& options = context_.options;
+  wal::Identity& identity = context_.identity;
+  std::vector<cluster::InitialMember> members = options.cluster;
+  if (members.empty()) {
+    members.push_back({.name = options.name, .address = context_.first_address()});
+    identity.cluster = model::ClusterId(context_.prng.next() | 1U);
+  } else {
+    identity.cluster = cluster::cluster_of(members);
+  }
+  identity.node = cluster::id_of(members, options.name);
+  identity.begun_with = options.version_known;
+  OSTRAKA_ASSERT(!identity.node.is_none(), "the name is checked to be in the list");
+  context_.origin.members = cluster::initial_configuration(members);
+  for (model::Member& member : context_.origin.members.voters) {
+    if (member.id == identity.node) {
+      member.incarnation = identity.incarnation;
+    }
+  }
+  OSTRAKA_TRY(keep_identity());
+  context_.log(LogLevel::info, fmt::format("initialised an empty directory: node {} of {}",
+                                           identity.node.value(), members.size()));
+  return {};
+}
+
+base::Status Node::Impl::keep_identity() {
+  OSTRAKA_TRY(cluster::write_origin(context_.environment.files, context_.origin));
+  return wal::initialise_data_directory(context_.environment.files, context_.identity);
+}
+
+base::Status Node::Impl::open() {
+  OSTRAKA_TRY(unmark_contribution(context_.environment.files));
+  OSTRAKA_TRY(open_storage());
+  OSTRAKA_TRY(open_transport());
+  build_parts();
+  OSTRAKA_TRY(context_.parts.store->start());
+  OSTRAKA_TRY(context_.parts.agent->leaderless().open());
+  // A log from before incarnations stood in the first configuration is a formed cluster's, too.
+  OSTRAKA_ASSIGN(const bool has_shard, context_.parts.store->has_shard(kShard));
+  watch_version();
+  const std::vector<cluster::InitialMember>& given = context_.options.cluster;
+  if (has_shard || Forming::is_done(context_.origin)) {
+    OSTRAKA_TRY(open_shard());
+  } else if (!given.empty() && cluster::cluster_of(given) != context_.identity.cluster) {
+    return base::fail(base::ErrorCode::identity_mismatch,
+                      "--cluster is another list than the one that this directory was made with, "
+                      "and its cluster has not begun, so that it holds no data: give that list, or "
+                      "another --data-dir");
+  }
+  OSTRAKA_TRY(listen());
+  return open_front_ends();
+}
+
+base::Status Node::Impl::open_storage() {
+  const Environment& environment = context_.environment;
+  OSTRAKA_ASSIGN(const bool out_of_room, secure_start_room(environment.files));
+  if (out_of_room) {
+    context_.log(LogLevel::warning,
+                 "the disk is full: the room kept for this start is in use, writes are "
+                 "refused; make space on the file system");
+    context_.options.store.disk_reserve_least = kStartRoomBytes;
+  }
+  wal::Options log_options = context_.options.wal;
+  log_options.identity = context_.identity.incarnation.value();
+  OSTRAKA_ASSIGN(context_.parts.log,
+                 wal::Wal::open(environment.files, environment.executor, log_options,
+                                [this](const base::Error& error) { context_.fatal(error); }));
+  OSTRAKA_ASSIGN(context_.parts.engine,
+                 context_.environment.open_engine(environment.files, environment.executor));
+  return {};
+}
+
+base::Status Node::Impl::open_transport() {
+  const Options& options = context_.options;
+  peer::TransportOptions transport;
+  transport.cluster = context_.identity.cluster;
+  transport.self = context_.identity.node;
+  transport.incarnation = context_.identity.incarnation;
+  transport.engine = context_.engine->number;
+  transport.version_known = options.version_known;
+  transport.peer_secret = options.peer_secret;
+  transport.log = [this](std::string_view line) {
+    context_.log(LogLevel::warning, std::string(line));
+  };
+  const Environment& environment = context_.environment;
+  context_.parts.transport = peer::make_transport(environment.executor, environment.to_peers(),
+                                                  transport, context_.prng.next());
+  OSTRAKA_TRY(context_.parts.transport->start("", serving_));
+  context_.parts.transport->set_members(cluster::all_members(context_.origin.members));
+  return {};
+}
+
+// Where it is told to, else where the membership has this node.
+base::Status Node::Impl::listen() {
+  Options& options = context_.options;
+  peer::Transport& transport = *context_.parts.transport;
+  if (!options.peer_listen.empty()) {
+    return transport.listen(options.peer_listen);
+  }
+  const model::Member* self = context_.own_entry();
+  options.peer_listen = self == nullptr ? kPeerListen : self->peer_address;
+  if (options.may_listen) {
+    OSTRAKA_TRY(options.may_listen(options.peer_listen));
+  }
+  if (const base::Status listening = transport.listen(options.peer_listen);
+      !listening.has_value()) {
+    return base::fail(
+        listening.error().code,
+        fmt::format("--peer is not given, and where the membership has '{}' it cannot "
+                    "listen ({}): say with --peer where it is now",
+                    context_.origin.name, listening.error().context));
+  }
+  return {};
+}
+
+void Node::Impl::build_parts() {
+  Machinery& parts = context_.parts;
+  parts.front_ends.push_back(std::make_unique<RedisFrontEnd>(context_));
+  StoreHooks hooks;
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->attach_to_store(hooks);
+  }
+  build_store(hooks);
+  build_cluster_management(hooks);
+  start_consistency_checks();
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->attach_to_cluster();
+  }
+}
+
+void Node::Impl::build_store(const StoreHooks& hooks) {
+  Machinery& parts = context_.parts;
+  port::Executor& executor = context_.environment.executor;
+  context_.options.state.watcher = hooks.watcher;
+  parts.checksums =
+      std::make_unique<cluster::LocalChecksums>(executor, context_.options.consistency);
+  context_.options.state.checksums = parts.checksums.get();
+  store::Options store_options = std::move(context_.options.store);
+  store_options.self = context_.identity.node;
+  store_options.protocol_engine = context_.engine->name;
+  store_options.seed = context_.prng.next();
+  store_options.guest_log = leaderless::kJournalShard;
+  store_options.guest_rows = {leaderless::stored_rows()};
+  store_options.may_drop_guest_rows = [&parts] {
+    return parts.agent != nullptr && parts.agent->are_leaderless_keys_replicated();
+  };
+  store_options.replica.sleep_after = kSleepAfter;
+  store_options.shared.records = context_.options.state.cache_bytes;
+  store_options.replica.script_time_max = hooks.script_time_max;
+  parts.store =
+      std::make_unique<store::Store>(store::Environment{.executor = executor,
+                                                        .engine = *parts.engine,
+                                                        .log = *parts.log,
+                                                        .files = context_.environment.files,
+                                                        .transport = *parts.transport,
+                                                        .scripts = hooks.scripts},
+                                     std::move(store_options));
+  parts.store->set_listener(&serving_);
+}
+
+void Node::Impl::build_cluster_management(const StoreHooks& hooks) {
+  Machinery& parts = context_.parts;
+  port::Executor& executor = context_.environment.executor;
+  router::RouterOptions router_options = context_.options.router;
+  router_options.shard = kShard;
+  router_options.self = context_.identity.node;
+  router_options.seed = context_.prng.next();
+  router_options.scripts = hooks.scripts;
+  router_options.script_time_max = hooks.script_time_max;
+  parts.agent = std::make_unique<cluster::ShardAgent>(
+      cluster::ShardAgent::Parts{
+          .executor = executor,
+          .store = *parts.store,
+          .engine = *parts.engine,
+          .wal = *parts.log,
+          .files = context_.environment.files,
+          .transport = *parts.transport,
+          .process = context_.environment.process,
+          .log = context_.environment.log,
+          .self = {.node = context_.identity.node, .incarnation = context_.identity.incarnation},
+          .state = state_of_pieces(context_.options),
+          .router = router_options,
+          .name = context_.origin.name,
+          .labels = context_.options.labels,
+          .journal = *parts.log,
+          .leaderless = context_.options.leaderless,
+          .seed = context_.options.seed,
+          .cluster = context_.identity.cluster},
+      serving_);
+  parts.control_plane = std::make_unique<cluster::ControlPlane>(
+      cluster::ControlPlane::Parts{.executor = executor,
+                                   .store = *parts.store,
+                                   .transport = *parts.transport,
+                                   .agent = *parts.agent,
+                                   .self = context_.identity.node,
+                                   .dead_after = context_.options.dead_after,
+                                   .merge_after = context_.options.merge_after});
+  parts.admin_api =
+      std::make_unique<admin::AdminApi>(executor, *parts.store, *parts.agent, *parts.control_plane);
+  parts.store->set_sessions(parts.router());
+  parts.admin = std::make_unique<cluster::Admin>(
+      cluster::Admin::Parts{.executor = executor,
+                            .store = *parts.store,
+                            .transport = *parts.transport,
+                            .shard = kShard,
+                            .self = context_.identity.node,
+                            .cluster = context_.identity.cluster,
+                            .engine = *context_.engine,
+                            .origin = context_.origin},
+      [this] { return admin::local_status_json(reporting_.node_facts()); });
+}
+
+void Node::Impl::start_consistency_checks() {
+  Machinery& parts = context_.parts;
+  port::Executor& executor = context_.environment.executor;
+  parts.checks = std::make_unique<cluster::ConsistencyChecks>(cluster::ConsistencyChecks::Parts{
+      .executor = executor,
+      .store = *parts.store,
+      .admin = *parts.admin,
+      .reports = parts.agent->reports(),
+      .checksums = *parts.checksums,
+      .log = context_.environment.log,
+      .on_checked = std::bind_front(&NodeListener::on_consistency_check, &context_.listener),
+      .self = context_.identity.node,
+      .seed = context_.options.seed,
+      .options = context_.options.consistency});
+}
+
+void Node::Impl::watch_version() {
+  const Options& options = context_.options;
+  context_.parts.version = std::make_unique<cluster::VersionRaise>(
+      cluster::VersionRaise::Parts{.executor = context_.environment.executor,
+                                   .transport = *context_.parts.transport,
+                                   .log = context_.environment.log,
+                                   .self = context_.identity.node,
+                                   .known_here = options.version_known,
+                                   .begun_with = context_.identity.begun_with,
+                                   .patience = options.raise_version_after});
+}
+
+base::Status Node::Impl::open_shard() {
+  context_.options.state.version_known = context_.options.version_known;
+  const cluster::Origin& origin = context_.origin;
+  OSTRAKA_TRY(context_.parts.store->open_shard(
+      kShard,
+      origin.joined ? nullptr : std::make_shared<const model::Configuration>(origin.members),
+      context_.options.state));
+  context_.parts.version->tick(*context_.replica());
+  context_.parts.agent->open_stored();
+  return check_membership();
+}
+
+// A list of members on the command line may not contradict what is stored.
+base::Status Node::Impl::check_membership() {
+  const Options& options = context_.options;
+  const model::Configuration* stored = context_.parts.admin->configuration();
+  if (stored == nullptr || stored->voters.empty()) {
+    return {};  // joined and not told yet
+  }
+  if (!options.cluster.empty()) {
+    if (const std::string why =
+            cluster::contradiction(options.cluster, context_.identity.cluster, *stored);
+        !why.empty()) {
+      return base::fail(base::ErrorCode::identity_mismatch, why);
+    }
+  }
+  if (const model::Member* const self = context_.own_entry(); self == nullptr) {
+    context_.log(LogLevel::warning, "this node is no member of its cluster any more");
+  } else if (cluster::is_wildcard(self->peer_address) && context_.claimed_address().empty()) {
+    context_.log(LogLevel::warning,
+                 fmt::format("this node's address is {}: no other machine can join until it is "
+                             "restarted with --advertise HOST:PORT",
+                             self->peer_address));
+  }
+  return {};
+}
+
+void Node::Impl::start_cluster_management() {
+  Machinery& parts = context_.parts;
+  parts.admin->set_keyspaces(std::bind_front(&admin::AdminApi::handle, parts.admin_api.get()));
+  parts.control_plane->start_controller(*parts.admin);
+  parts.agent->attach(*parts.admin);
+  parts.control_plane->start_voter_management(*parts.admin);
+  parts.agent->start();
+}
+
+base::Status Node::Impl::open_front_ends() {
+  const Environment& environment = context_.environment;
+  const Options& options = context_.options;
+  Machinery& parts = context_.parts;
+  context_.has_opened_front_ends = true;
+  gateway::ClientMemory* memory = nullptr;
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    OSTRAKA_TRY(front_end->open());
+    memory = memory == nullptr ? front_end->client_memory() : memory;
+  }
+  parts.http = std::make_unique<gateway::http::Server>(
+      environment.executor, environment.network, gateway::http::ServerOptions{.memory = memory});
+  admin::add_routes(*parts.http, {.admin = *parts.admin,
+                                  .checks = *parts.checks,
+                                  .store = *parts.store,
+                                  .leaderless = parts.agent->leaderless(),
+                                  .status = reporting_,
+                                  .password = options.redis.password,
+                                  .alive = context_.alive()});
+  OSTRAKA_TRY(listen_for_clients(environment, *parts.http, options.http_listen,
+                                 options.http_tls_listen, context_.http_tls));
+  context_.serving = true;
+  if (context_.replica() == nullptr) {
+    forming_.begin();
+  }
+  serving_.begin();
+  start_cluster_management();
+  const model::Configuration* configuration = parts.admin->configuration();
+  if (configuration != nullptr && configuration->voters.size() == 1 && !configuration->is_joint() &&
+      configuration->voters.front().id == context_.identity.node) {
+    context_.replica()->campaign();  // nobody else to wait for
+  }
+  context_.listener.on_ready(context_.addresses());
+  return {};
+}
+
+}  // namespace ostraka::node

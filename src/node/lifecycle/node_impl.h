@@ -1,0 +1,61 @@
+// Starting a node: who it is, its parts in their order, then the phases of its life.
+#pragma once
+
+#include "node/lifecycle/bootstrap.h"
+#include "node/lifecycle/joining.h"
+#include "node/lifecycle/node_context.h"
+#include "node/lifecycle/reporting.h"
+#include "node/lifecycle/serving.h"
+#include "node/lifecycle/stopping.h"
+#include "node/node.h"
+
+#include <functional>
+#include <string>
+#include <utility>
+
+namespace ostraka::node {
+
+class Node::Impl final {
+ public:
+  Impl(Environment environment, Options options, NodeListener& listener);
+  ~Impl();
+  Impl(const Impl&) = delete;
+  Impl& operator=(const Impl&) = delete;
+
+  [[nodiscard]] base::Status start();
+  void stop(std::move_only_function<void()> on_stopped) { stopping_.begin(std::move(on_stopped)); }
+  void change_secrets(std::string password, std::string peer_secret) {
+    context_.change_secrets(std::move(password), std::move(peer_secret));
+  }
+  base::Status load_users(base::ByteView text) { return context_.options.redis.users->load(text); }
+  [[nodiscard]] const NodeContext& context() const { return context_; }
+
+ private:
+  [[nodiscard]] base::Status open_known(const wal::Identity& stored);
+  [[nodiscard]] base::Status begin_fresh();
+  [[nodiscard]] base::Status initialise();
+  [[nodiscard]] base::Status keep_identity();
+  [[nodiscard]] base::Status announce_on_disk();
+  [[nodiscard]] base::Status open();
+  [[nodiscard]] base::Status open_storage();
+  [[nodiscard]] base::Status open_transport();
+  [[nodiscard]] base::Status listen();
+  void build_parts();
+  void build_store(const StoreHooks& hooks);
+  void build_cluster_management(const StoreHooks& hooks);
+  void start_consistency_checks();
+  void start_cluster_management();
+  void watch_version();
+  [[nodiscard]] base::Status open_shard();
+  [[nodiscard]] base::Status check_membership();
+  [[nodiscard]] base::Status open_front_ends();
+
+  NodeContext context_;
+  Joining joining_;
+  Forming forming_;
+  Serving serving_;
+  Reporting reporting_;
+  Stopping stopping_;
+};
+
+}  // namespace ostraka::node

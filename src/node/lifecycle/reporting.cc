@@ -1,0 +1,150 @@
+#include "node/lifecycle/reporting.h"
+
+#include "admin/status/leaderless_metrics.h"
+#include "cluster/directory/primary_backup_shards.h"
+#include "cluster/membership/members.h"
+#include "node/peers/peer_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+#include <vector>
+
+namespace ostraka::node {
+
+namespace {
+
+// The answers of all members, until the last has come.
+struct Gathering {
+  std::vector<admin::NodeAnswer> answers;
+  std::size_t missing = 0;
+  std::string leader;
+  std::string waiting_for;
+  std::move_only_function<void(std::string)> on_done;
+
+  void one_less() {
+    if (--missing == 0) {
+      on_done(admin::cluster_status_json(leader, answers, waiting_for));
+    }
+  }
+};
+
+}  // namespace
+
+admin::NodeFacts Reporting::node_facts() const {
+  const Machinery& parts = node_.parts;
+  admin::NodeFacts facts;
+  facts.name = node_.origin.name;
+  facts.id = node_.identity.node;
+  facts.version = node_.options.version;
+  facts.version_known = node_.options.version_known;
+  facts.engine = node_.engine == nullptr ? std::string() : std::string(node_.engine->name);
+  facts.uptime_seconds =
+      static_cast<double>((node_.now() - node_.started_at).as_milliseconds()) / 1000.0;
+  const Addresses where = node_.addresses();
+  facts.redis_address = where.redis;
+  facts.http_address = where.http;
+  facts.redis_tls_address = where.redis_tls;
+  facts.http_tls_address = where.http_tls;
+  facts.process = node_.environment.process.sample();
+  facts.free_disk_bytes = node_.environment.files.free_bytes().value_or(0);
+  if (parts.store == nullptr) {
+    return facts;
+  }
+  if (replica::Replica* replica = node_.replica()) {
+    facts.replica = replica->status();
+    facts.cluster_version = replica->cluster_version();
+    facts.leader_name = parts.admin->name_of(replica->leader());
+  }
+  for (const model::ShardId shard : parts.store->shards()) {
+    if (const replica::Replica* piece = parts.store->find(shard); shard != kShard) {
+      ++facts.shards.copies;
+      facts.shards.led += piece->leads() ? 1 : 0;
+      facts.shards.asleep += piece->asleep() ? 1 : 0;
+    }
+  }
+  facts.waiting_for = whom_it_waits_for();
+  facts.kept = parts.agent->kept();
+  facts.store = parts.store->status();
+  facts.consistency = parts.checks->facts();
+  facts.log = parts.log->stats();
+  facts.router = parts.router()->status();
+  facts.peers = parts.transport->status();
+  for (const std::unique_ptr<FrontEnd>& front_end : parts.front_ends) {
+    front_end->add_facts(facts);
+  }
+  return facts;
+}
+
+// Empty while there is a leader.
+std::string Reporting::whom_it_waits_for() const {
+  const replica::Replica* replica = node_.replica();
+  if (replica == nullptr) {
+    return forming_.whom_it_waits_for();
+  }
+  return replica->leader().is_none() ? node::whom_it_waits_for(node_.members(), node_.identity.node,
+                                                               node_.parts.transport->status())
+                                           .text
+                                     : std::string();
+}
+
+void Reporting::append_metrics(base::MetricsText& out) const {
+  admin::NodeFacts facts = node_facts();
+  if (facts.replica.has_value()) {
+    admin::CopyCounts& counts = facts.counts.emplace(node_.closed_copies);
+    for (const model::ShardId shard : node_.parts.store->shards()) {
+      counts.add(*node_.parts.store->find(shard));
+    }
+    const placement::Overview overview = node_.parts.control_plane->overview();
+    facts.shards.without_leader = overview.without_leader;
+    facts.shards.under_replicated = overview.under_replicated;
+    facts.shards.short_of_backups =
+        cluster::short_of_backups(node_.parts.router()->map().directory());
+    facts.shards.lost_writes = node_.parts.agent->lost_writes();
+  }
+  admin::add_metrics(facts, out);
+  if (cluster::ShardAgent* const agent = node_.parts.agent.get()) {
+    admin::add_leaderless_metrics(agent->leaderless().status(), agent->router().map(), out);
+  }
+  if (node_.parts.checks != nullptr) {
+    node_.parts.checks->append_metrics(out);
+  }
+  node_.environment.process.append_metrics(out);
+}
+
+void Reporting::cluster_status(std::move_only_function<void(std::string)> on_done) {
+  auto gathering = std::make_shared<Gathering>();
+  gathering->on_done = std::move(on_done);
+  const admin::NodeFacts own = node_facts();
+  gathering->leader = own.leader_name;
+  gathering->waiting_for = own.waiting_for;
+  cluster::Admin* admin = node_.parts.admin.get();
+  const model::Configuration* configuration = admin == nullptr ? nullptr : admin->configuration();
+  const model::Configuration& now =
+      configuration == nullptr ? node_.origin.members : *configuration;
+  for (const model::Member& member : cluster::all_members(now)) {
+    const bool learner =
+        std::ranges::find(now.learners, member.id, &model::Member::id) != now.learners.end();
+    gathering->answers.push_back({.member = member, .learner = learner, .json = {}});
+  }
+  gathering->missing = gathering->answers.size() + 1;
+  for (std::size_t i = 0; i < gathering->answers.size(); ++i) {
+    if (gathering->answers[i].member.id == node_.identity.node) {
+      gathering->answers[i].json = admin::local_status_json(own);
+      gathering->one_less();
+      continue;
+    }
+    admin->ask_status(gathering->answers[i].member.id,
+                      [gathering, i](base::Result<std::string> answer) {
+                        if (answer.has_value()) {
+                          gathering->answers[i].json = std::move(*answer);
+                        }
+                        gathering->one_less();
+                      });
+  }
+  gathering->one_less();
+}
+
+}  // namespace ostraka::node

@@ -1,0 +1,37 @@
+// Reporting: what the node says of itself in /status and /metrics, and what it gathers from
+// the others.
+//
+// Threads: one reactor.
+#pragma once
+
+#include "admin/http_routes.h"
+#include "admin/status/node_status.h"
+#include "base/metrics_text.h"
+#include "node/lifecycle/bootstrap.h"
+#include "node/lifecycle/node_context.h"
+
+#include <functional>
+#include <string>
+
+namespace ostraka::node {
+
+class Reporting final : public admin::StatusSource {
+ public:
+  Reporting(NodeContext& node, const Forming& forming) : node_(node), forming_(forming) {}
+
+  // Without what only the metrics tell: that takes a closer look at every shard.
+  [[nodiscard]] admin::NodeFacts node_facts() const;
+
+  // admin::StatusSource
+  [[nodiscard]] bool is_ready() const override { return node_.is_ready(); }
+  void append_metrics(base::MetricsText& out) const override;
+  void cluster_status(std::move_only_function<void(std::string)> on_done) override;
+
+ private:
+  [[nodiscard]] std::string whom_it_waits_for() const;
+
+  NodeContext& node_;
+  const Forming& forming_;
+};
+
+}  // namespace ostraka::node

@@ -1,0 +1,315 @@
+#include "node/lifecycle/serving.h"
+
+#include "cluster/membership/members.h"
+#include "replica/membership_target.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+namespace ostraka::node {
+
+namespace {
+
+// Told within two election times of the loss, of which the first passes until it is noticed.
+const base::Duration kMajorityMissingTold = base::Duration::milliseconds(250);
+const base::Duration kLeaderlessTold = base::Duration::seconds(1);
+
+const char* text_of(protocol::Role role) {
+  switch (role) {
+    case protocol::Role::leader:
+      return "leader";
+    case protocol::Role::follower:
+      return "follower";
+    case protocol::Role::learner:
+      return "learner";
+    case protocol::Role::pre_candidate:
+    case protocol::Role::candidate:
+      return "candidate";
+  }
+  return "unknown";
+}
+
+// Identifiers are never used again. A node that joins also applies memberships from before its own.
+bool is_removed_by(const model::Configuration& committed, model::NodeId node) {
+  const std::vector<model::Member> members = cluster::all_members(committed);
+  return node < replica::next_node_id(committed) &&
+         std::ranges::find(members, node, &model::Member::id) == members.end();
+}
+
+}  // namespace
+
+Serving::Serving(NodeContext& node)
+    : node_(node),
+      peer_watch_(node),
+      greeting_(node),
+      address_change_(node),
+      housekeeping_(node.environment.executor.make_timer([this] { keep_house(); })),
+      clock_report_(node.environment.log,
+                    [&node](model::NodeId id) { return node.parts.admin->name_of(id); }),
+      leaderless_since_(node.now()) {}
+
+void Serving::begin() {
+  leaderless_since_ = node_.now();
+  housekeeping_->arm(node_.now() + kHousekeeping);
+  address_change_.begin();
+  // Its removal may be in the checkpoint, and is then not applied again.
+  if (replica::Replica* const home = node_.replica()) {
+    const auto committed = home->state_machine().configuration();
+    if (committed != nullptr && is_removed_by(*committed, node_.identity.node)) {
+      node_.retire();
+    }
+  }
+}
+
+void Serving::on_protocol_message(peer::ReceivedMessage& received) {
+  if (node_.parts.store != nullptr) {
+    node_.parts.store->on_protocol_message(received);
+  }
+}
+
+void Serving::on_frame(model::NodeId from, peer::FrameType type, model::ShardId shard,
+                       base::ByteView body) {
+  Machinery& parts = node_.parts;
+  if (parts.admin == nullptr) {
+    return;
+  }
+  if (type == peer::FrameType::join_request) {
+    address_change_.on_greeting(body);
+    // `shard` names the call; the answer goes to no node with it.
+    const auto objection = [&parts, shard](const std::string& name, const std::string& address) {
+      return parts.transport->objection_to_caller(shard, name, address);
+    };
+    parts.admin->on_join(
+        body, objection, [this, alive = node_.alive(), shard](const std::string& answer) {
+          if (!alive.expired()) {
+            static_cast<void>(
+                node_.parts.transport->send_frame(model::NodeId{}, peer::Channel::control,
+                                                  peer::FrameType::join_reply, shard, answer));
+          }
+        });
+    return;
+  }
+  if (type == peer::FrameType::shard_report && !from.is_none()) {
+    parts.agent->on_report(from, body);
+    return;
+  }
+  if (type == peer::FrameType::leaderless && !from.is_none()) {
+    parts.agent->leaderless().on_frame(from, body);
+    return;
+  }
+  if (!from.is_none() &&
+      std::ranges::any_of(parts.front_ends, [&](const std::unique_ptr<FrontEnd>& front_end) {
+        return front_end->on_frame(from, type, body);
+      })) {
+    return;
+  }
+  if (from.is_none() || parts.router()->on_frame(from, type, shard, body) ||
+      parts.store->on_frame(from, type, shard, body)) {
+    return;
+  }
+  static_cast<void>(parts.admin->on_frame(from, type, body));
+}
+
+void Serving::on_connected(model::NodeId peer) {
+  if (node_.parts.version != nullptr) {
+    node_.parts.version->hear(node_.members());
+  }
+  if (node_.parts.router() != nullptr) {
+    node_.parts.store->on_connected(peer);
+    node_.parts.router()->on_connected(peer);
+    node_.parts.agent->reports().on_peer(peer, true);
+    node_.parts.agent->leaderless().on_connection(peer, true);
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_peer(peer, true);
+    }
+  }
+}
+
+void Serving::on_disconnected(model::NodeId peer, bool refused) {
+  if (node_.parts.router() != nullptr) {
+    node_.parts.store->on_disconnected(peer, refused);
+    node_.parts.router()->on_disconnected(peer);
+    node_.parts.agent->reports().on_peer(peer, false);
+    node_.parts.agent->leaderless().on_connection(peer, false);
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_peer(peer, false);
+    }
+    node_.parts.admin->on_disconnected(peer);
+  }
+}
+
+void Serving::on_role(model::ShardId shard, const protocol::RoleChange& change) {
+  if (shard != kShard) {
+    node_.parts.agent->on_role(shard);
+    for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+      front_end->on_role(shard, change.role == protocol::Role::leader);
+    }
+    node_.log(LogLevel::debug, fmt::format("shard {}: {} in term {}", shard.value(),
+                                           text_of(change.role), change.term.value()));
+    return;
+  }
+  const std::string leader =
+      node_.parts.admin == nullptr ? std::string() : node_.parts.admin->name_of(change.leader);
+  // Each attempt at an election is no news: the loss of the leader is, and the next one.
+  const bool is_news = !change.leader.is_none() || had_leader_;
+  had_leader_ = !change.leader.is_none();
+  node_.log(is_news ? LogLevel::info : LogLevel::debug,
+            fmt::format("{} in term {}, leader {}", text_of(change.role), change.term.value(),
+                        leader.empty() ? "unknown" : leader));
+}
+
+void Serving::on_removed(model::ShardId shard) {
+  if (shard != kShard) {
+    return;  // the directory says when the copy is deleted
+  }
+  node_.retire();
+}
+
+void Serving::on_stopped(model::ShardId /*shard*/, const base::Error& reason) {
+  if (reason.code != base::ErrorCode::log_lost) {
+    node_.fatal(base::Error{reason.code, "the shard cannot go on: " + reason.context});
+    return;
+  }
+  // The next leader will not know what this disk forgot: it must not come back by itself. Blocking
+  // is no matter, nothing follows.
+  const std::string why = fmt::format(
+      "{}; run 'ostraka member remove {}' and start with --join and another, empty "
+      "--data-dir",
+      reason.context, node_.origin.name);
+  if (const base::Status barred = wal::bar_data_directory(node_.environment.files, why);
+      !barred.has_value()) {
+    node_.log(LogLevel::error, "BARRED: " + barred.error().to_string());
+  }
+  node_.fatal(base::Error{reason.code, why});
+}
+
+void Serving::on_install_waits(model::ShardId shard, const base::Error& reason) {
+  node_.log(LogLevel::warning, fmt::format("shard {}: a snapshot waits to be installed: {}",
+                                           shard.value(), base::text_of(reason.code)));
+}
+
+void Serving::on_checkpoint_failed(const base::Error& reason) {
+  node_.log(LogLevel::error, "checkpoint failed: " + reason.to_string());
+}
+
+void Serving::on_damage(const std::optional<base::Error>& damage) {
+  if (!damage.has_value()) {
+    node_.log(LogLevel::info,
+              "damaged data was replaced by a copy of the leader's: all is whole again");
+    return;
+  }
+  node_.log(LogLevel::error,
+            fmt::format(
+                "stored data is damaged: {}; it is fetched again from the leader, nothing is to "
+                "be done. Where no other member has it whole, restore a backup. Distrust the disk",
+                damage->context));
+}
+
+void Serving::on_log_damage(const base::Error& damage) {
+  node_.log(LogLevel::error,
+            fmt::format("an old part of the log is damaged: {}; a checkpoint is written, and that "
+                        "part is dropped. Distrust the disk",
+                        damage.context));
+}
+
+void Serving::on_fitness(model::ShardId shard, const replica::Fitness& fitness) {
+  if (shard != kShard) {
+    return;  // the disk is the same for all
+  }
+  if (fitness.fit()) {
+    node_.log(LogLevel::info, "this node is fit to lead again");
+    return;
+  }
+  const char* why =
+      fitness.damaged ? "its stored data is damaged" : "its disk takes too long to write the log";
+  node_.log(LogLevel::warning, fitness.heir.is_none()
+                                   ? fmt::format("this node is not fit to lead: {}", why)
+                                   : fmt::format("handing leadership to {}: {}",
+                                                 node_.parts.admin->name_of(fitness.heir), why));
+}
+
+// The other shards follow the home shard.
+model::ClusterVersion Serving::version_due(model::ShardId shard) const {
+  const replica::Replica* const home = node_.replica();
+  return shard == kShard || home == nullptr ? node_.parts.version->foreseen()
+                                            : home->cluster_version();
+}
+
+void Serving::on_leader_heard(model::ShardId shard) {
+  node_.parts.control_plane->controller().on_leader_heard(shard);
+}
+
+void Serving::on_directory(const model::Directory& directory) {
+  node_.parts.control_plane->rings().on_directory(directory);
+}
+
+void Serving::on_routed() {
+  node_.parts.control_plane->on_routed();
+  const bool is_migrating = node_.parts.control_plane->is_migrating();
+  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+    front_end->on_routed(is_migrating);
+  }
+}
+
+void Serving::on_leader_tick(const model::Directory& directory) {
+  node_.parts.control_plane->rings().look(directory);
+}
+
+void Serving::on_version_checked(bool supports_keyspaces) {
+  node_.parts.admin_api->run_deferred(supports_keyspaces);
+}
+
+void Serving::keep_house() {
+  housekeeping_->arm(node_.now() + kHousekeeping);
+  peer_watch_.look();
+  replica::Replica* replica = node_.replica();
+  for (const std::unique_ptr<FrontEnd>& front_end : node_.parts.front_ends) {
+    front_end->tick();
+  }
+  if (replica == nullptr) {
+    leaderless_since_ = node_.now();
+    return;
+  }
+  clock_report_.look(replica->status());
+  clock_report_.look(node_.parts.store->fence().status());
+  look_for_leader(*replica);
+  greeting_.look(*replica, address_change_.is_pending());
+  node_.parts.version->tick(*replica);
+  if (replica->leads()) {
+    announce_members();
+    address_change_.write_down(own_address_found());
+  }
+}
+
+void Serving::look_for_leader(const replica::Replica& replica) {
+  if (!replica.leader().is_none()) {
+    leaderless_since_ = node_.now();
+    return;
+  }
+  const Wait wait =
+      whom_it_waits_for(node_.members(), node_.identity.node, node_.parts.transport->status());
+  const base::Duration patience = wait.majority_missing ? kMajorityMissingTold : kLeaderlessTold;
+  if (node_.now() - leaderless_since_ >= patience) {
+    node_.log(LogLevel::warning, "no leader: " + wait.text);
+  }
+}
+
+// Where the others reach this node, when that is where it says it is; with nobody else there, what
+// it says is true.
+std::string Serving::own_address_found() const {
+  const std::string claimed = node_.claimed_address();
+  const bool alone = cluster::all_members(node_.members()).size() == 1;
+  return alone || greeting_.reached_at() == claimed ? claimed : std::string();
+}
+
+void Serving::announce_members() {
+  node_.parts.admin->announce(node_.identity.node, node_.identity.incarnation);
+  for (const peer::PeerConnectionStatus& peer : node_.parts.transport->status()) {
+    node_.parts.admin->announce(peer.id, peer.incarnation);
+  }
+}
+
+}  // namespace ostraka::node

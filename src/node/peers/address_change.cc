@@ -1,0 +1,102 @@
+#include "node/peers/address_change.h"
+
+#include "cluster/membership/members.h"
+#include "node/peers/peer_watch.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <set>
+#include <utility>
+
+namespace ostraka::node {
+
+void AddressChange::begin() {
+  for (const model::Member& member : cluster::all_members(node_.members())) {
+    const auto given =
+        std::ranges::find(node_.options.cluster, member.name, &cluster::InitialMember::name);
+    if (given != node_.options.cluster.end() && given->address != member.peer_address) {
+      node_.parts.transport->try_address(member.id, given->address);
+    }
+  }
+}
+
+void AddressChange::on_greeting(base::ByteView body) {
+  const base::Result<cluster::AdminRequest> request = cluster::decode_admin_request(body);
+  if (!request.has_value() || request->op != cluster::AdminOp::greet ||
+      !cluster::is_valid_address(request->address)) {
+    return;
+  }
+  for (const model::Member& member : cluster::all_members(node_.members())) {
+    if (member.name == request->name && !member.incarnation.is_none() &&
+        member.incarnation == request->incarnation && member.peer_address != request->address) {
+      node_.parts.transport->try_address(member.id, request->address);
+    }
+  }
+}
+
+bool AddressChange::is_pending() {
+  const model::Member* self = node_.own_entry();
+  const std::string claimed = node_.claimed_address();
+  const bool pending = self != nullptr && !claimed.empty() && self->peer_address != claimed;
+  if (pending != told_) {
+    told_ = pending;
+    node_.log(LogLevel::info,
+              pending ? fmt::format("this node is at {} now, its cluster has it at {}: telling the "
+                                    "other members",
+                                    claimed, self->peer_address)
+                      : fmt::format("the cluster knows this node's address {}", claimed));
+  }
+  return pending;
+}
+
+std::string AddressChange::found_at(const model::Member& member, const std::string& own) const {
+  if (member.id == node_.identity.node) {
+    return own;
+  }
+  const std::vector<peer::PeerConnectionStatus> peers = node_.parts.transport->status();
+  const peer::PeerConnectionStatus* peer = find_peer(peers, member.id);
+  return peer != nullptr && peer->connected ? peer->address : std::string();
+}
+
+void AddressChange::write_down(const std::string& own) {
+  replica::Replica* replica = node_.replica();
+  const model::Configuration& now = replica->protocol().configuration();
+  if (writing_ || now.is_joint()) {
+    return;
+  }
+  auto target = std::make_shared<model::Configuration>(now);
+  std::string changes;
+  std::set<std::string> addresses;
+  bool distinct = true;
+  for (auto* list : {&target->voters, &target->learners}) {
+    for (model::Member& member : *list) {
+      if (std::string found = found_at(member, own);
+          !found.empty() && found != member.peer_address) {
+        changes += fmt::format("{}{} is at {} now, no more at {}", changes.empty() ? "" : "; ",
+                               member.name, found, member.peer_address);
+        member.peer_address = std::move(found);
+      }
+      distinct = addresses.insert(member.peer_address).second && distinct;
+    }
+  }
+  // Two members that change places are written down together, once both are found.
+  if (changes.empty() || !distinct) {
+    return;
+  }
+  writing_ = true;
+  replica->change_membership(
+      std::move(target), /*joint=*/false,
+      [this, alive = node_.alive(), changes](const base::Status& status) {
+        if (alive.expired()) {
+          return;
+        }
+        writing_ = false;  // a refusal (another change is pending) is met by the next call
+        if (status.has_value()) {
+          node_.log(LogLevel::info, changes);
+        }
+      });
+}
+
+}  // namespace ostraka::node

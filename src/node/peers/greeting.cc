@@ -1,0 +1,140 @@
+#include "node/peers/greeting.h"
+
+#include "cluster/membership/members.h"
+#include "node/lifecycle/bootstrap.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+namespace ostraka::node {
+
+namespace {
+
+const base::Duration kGreetingPatience = base::Duration::seconds(2);
+const base::Duration kGreetLimit = base::Duration::seconds(2);
+constexpr std::uint64_t kRoundsForOthers = 2;
+
+}  // namespace
+
+Greeting::Greeting(NodeContext& node)
+    : node_(node), leaderless_since_(node.now()), greeted_at_(node.now()) {}
+
+cluster::AdminRequest Greeting::of(const NodeContext& node) {
+  const std::vector<model::Member>& known = node.parts.store->members();
+  const auto self = std::ranges::find(known, node.identity.node, &model::Member::id);
+  return {.id = node.identity.node.value(),
+          .op = cluster::AdminOp::greet,
+          .name = node.origin.name,
+          .address = self == known.end() ? node.first_address() : self->peer_address,
+          .incarnation = node.identity.incarnation,
+          .engine = node.engine->number};
+}
+
+// Where it listens is not always where the others reach it, as behind an address translation: that
+// is told only when nobody comes to the stored address, for which the others get two rounds.
+std::string Greeting::address_to_tell() const {
+  const bool was_said = !node_.options.advertise.empty();
+  const bool is_missed = rounds_ >= kRoundsForOthers && reached_at_.empty();
+  return was_said || is_missed ? node_.claimed_address() : std::string();
+}
+
+void Greeting::look(const replica::Replica& replica, bool moved) {
+  const base::Instant now = node_.now();
+  if (!replica.leader().is_none()) {
+    leaderless_since_ = now;
+    has_followed_ = true;
+  }
+  if (now - greeted_at_ > kGreetingPatience) {
+    greeted_at_ = now;
+    greet(moved || now - leaderless_since_ > kGreetingPatience);
+  }
+}
+
+void Greeting::greet(bool everybody) {
+  std::set<model::NodeId> strangers;
+  for (const peer::PeerConnectionStatus& peer : node_.parts.transport->status()) {
+    if (peer.stranger_there) {
+      strangers.insert(peer.id);
+    }
+  }
+  std::vector<model::Member> members = node_.parts.store->members();
+  if (members.empty()) {
+    members = cluster::all_members(node_.origin.members);
+  }
+  rounds_ += everybody ? 1 : 0;
+  cluster::AdminRequest request = of(node_);
+  if (std::string address = address_to_tell(); !address.empty()) {
+    request.address = std::move(address);
+  }
+  const std::string greeting = cluster::encode(request);
+  for (const model::Member& member : members) {
+    if (member.id == node_.identity.node || (!everybody && !strangers.contains(member.id))) {
+      continue;
+    }
+    node_.parts.transport->call_address(
+        member.peer_address, peer::FrameType::join_request, greeting, node_.now() + kGreetLimit,
+        [this, alive = node_.alive(), name = member.name](const base::Result<base::Buffer>& reply) {
+          if (alive.expired() || !reply.has_value()) {
+            return;
+          }
+          if (const auto answer = cluster::decode_join_reply(reply->view()); answer.has_value()) {
+            on_answer(name, *answer);
+          }
+        });
+  }
+}
+
+// A cluster that was begun anew with the same list has the same identifier: only disks differ.
+bool Greeting::is_of_another_cluster(const cluster::JoinReply& answer) const {
+  const std::vector<model::Member>& known = node_.parts.store->members();
+  const auto here = std::ranges::find(known, answer.node, &model::Member::id);
+  const auto there = std::ranges::find(answer.members.voters, answer.node, &model::Member::id);
+  return answer.error != 0 && here != known.end() && there != answer.members.voters.end() &&
+         !here->incarnation.is_none() && !there->incarnation.is_none() &&
+         here->incarnation != there->incarnation;
+}
+
+void Greeting::on_answer(const std::string& member, const cluster::JoinReply& answer) {
+  std::string news = answer.text;
+  of_another_cluster_.erase(member);
+  if (is_of_another_cluster(answer)) {
+    // Each takes the other for a stranger, so the word of one does not count.
+    of_another_cluster_.insert(member);
+    if (of_another_cluster_.size() * 2 > node_.parts.store->members().size()) {
+      node_.fatal(
+          {base::ErrorCode::identity_mismatch,
+           "another cluster with the same names has the addresses of most members, as "
+           "after a restore: to enter it, start with --join and another, empty --data-dir"});
+      return;
+    }
+    news = fmt::format(
+        "what answers for {} is of another cluster with the same names, as after a restore: stop "
+        "the one that is left over",
+        member);
+  } else if (answer.error == static_cast<std::uint16_t>(base::ErrorCode::identity_mismatch)) {
+    refuse_disk(node_, answer.text);
+    return;
+  } else if (answer.error == static_cast<std::uint16_t>(cluster::kRemoved)) {
+    // The leader stops replicating to a removed node, often before that has applied its removal.
+    has_followed_ ? node_.retire() : refuse_directory_of_removed(node_);
+    return;
+  } else if (answer.error == 0) {
+    reached_at_ = answer.redirect.empty() ? reached_at_ : answer.redirect;
+    if (!answer.redirect.empty() || answer.text.empty()) {
+      return;
+    }
+    news = fmt::format(
+        "{} cannot reach this node at {}; if that is not its address, start it again "
+        "with the right --advertise",
+        member, answer.text);
+  }
+  if (news != told_) {
+    told_ = news;
+    node_.log(LogLevel::warning, told_);
+  }
+}
+
+}  // namespace ostraka::node

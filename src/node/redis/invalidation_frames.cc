@@ -1,0 +1,186 @@
+#include "node/redis/invalidation_frames.h"
+
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+// Who was not answered for so long does not rely on anything. Shorter: a slow node makes clients
+// read more; longer: an old copy is kept for longer when a leader is lost.
+constexpr base::Duration kTrust = base::Duration::milliseconds(1500);
+// Who has not asked for so long is not told any more. Longer than kTrust by more than clocks
+// differ.
+constexpr base::Duration kInterest = base::Duration::seconds(3);
+// More than this does not wait for the end of the turn.
+constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
+
+}  // namespace
+
+CopyFrames::CopyFrames(port::Executor& executor, peer::Transport& transport,
+                       gateway::resp::Tracking& tracking, std::function<bool()> is_understood,
+                       std::uint64_t seed)
+    : executor_(executor),
+      transport_(transport),
+      tracking_(tracking),
+      is_understood_(std::move(is_understood)),
+      last_series_(seed),
+      turn_end_(executor, [this] { send(); }) {
+  tracking_.set_peers(this);
+}
+
+CopyFrames::~CopyFrames() { tracking_.set_peers(nullptr); }
+
+void CopyFrames::tell(std::optional<base::ByteView> key, std::uint64_t writer) {
+  if (listeners_.empty()) {
+    return;
+  }
+  if (!key) {
+    changes_.clear();
+    for (auto& [node, listener] : listeners_) {
+      listener.series = ++last_series_;
+    }
+    turn_end_.ask();
+    return;
+  }
+  base::Writer out(changes_);
+  out.u64(writer);
+  out.bytes(*key);
+  if (changes_.size() >= kFrameBytes) {
+    send();
+  } else {
+    turn_end_.ask();
+  }
+}
+
+bool CopyFrames::are_telling() const {
+  const base::Instant now = executor_.now();
+  for (const model::NodeId peer : connected_) {
+    const auto source = sources_.find(peer);
+    if (source == sources_.end() || now - source->second.asked_at > kTrust) {
+      return false;
+    }
+  }
+  return true;
+}
+
+void CopyFrames::send() {
+  const std::string changes = std::exchange(changes_, {});
+  for (auto& [node, listener] : listeners_) {
+    if (!send_to(node, listener, 0, changes)) {
+      listener.series = ++last_series_;
+    }
+  }
+}
+
+bool CopyFrames::send_to(model::NodeId node, Listener& listener, std::int64_t answers,
+                         const std::string& changes) {
+  std::string body;
+  base::Writer out(body);
+  out.u64(listener.series);
+  out.i64(answers);
+  body += changes;
+  return transport_.send_frame(node, peer::Channel::bulk, peer::FrameType::written_keys,
+                               model::ShardId{}, body);
+}
+
+bool CopyFrames::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+  base::Reader in(body);
+  if (type == peer::FrameType::ask_written_keys) {
+    on_question(from, in);
+    return true;
+  }
+  if (type == peer::FrameType::written_keys) {
+    on_news(from, in);
+    return true;
+  }
+  return false;
+}
+
+void CopyFrames::on_question(model::NodeId from, base::Reader& in) {
+  const std::int64_t asked_at = in.i64();
+  if (!in.ok()) {
+    return;
+  }
+  const base::Instant now = executor_.now();
+  Listener& listener = listeners_[from];
+  if (now >= listener.until) {
+    listener.series = ++last_series_;  // nothing was sent meanwhile
+  }
+  listener.until = now + kInterest;
+  if (!changes_.empty()) {
+    send();  // in their order
+  }
+  if (!send_to(from, listener, asked_at, {})) {
+    listener.series = ++last_series_;
+  }
+}
+
+void CopyFrames::on_news(model::NodeId from, base::Reader& in) {
+  const std::uint64_t series = in.u64();
+  const std::int64_t asked_at = in.i64();
+  if (!in.ok() || !connected_.contains(from)) {
+    return;
+  }
+  Source& source = sources_[from];
+  if (source.series != series) {
+    source.series = series;
+    tracking_.on_shards_unsure();
+  }
+  if (asked_at != 0) {
+    source.asked_at = base::Instant::from_nanoseconds(asked_at);
+  }
+  while (in.remaining() > 0) {
+    const std::uint64_t writer = in.u64();
+    const base::ByteView key = in.bytes();
+    if (!in.ok()) {
+      tracking_.on_shards_unsure();
+      return;
+    }
+    tracking_.on_written(key, writer);
+  }
+}
+
+void CopyFrames::on_peer(model::NodeId peer, bool connected) {
+  if (connected) {
+    connected_.insert(peer);
+  } else {
+    connected_.erase(peer);
+    listeners_.erase(peer);
+    sources_.erase(peer);
+  }
+  // It may be asked for a key before it says what it writes, or has been and says it no more.
+  tracking_.on_shards_unsure();
+}
+
+void CopyFrames::on_role(model::ShardId shard, bool leads) {
+  const bool changes = leads ? led_.insert(shard).second : led_.erase(shard) > 0;
+  if (changes) {
+    tracking_.on_written_in_shard(std::nullopt, 0);
+  }
+}
+
+void CopyFrames::look() {
+  const base::Instant now = executor_.now();
+  std::erase_if(listeners_, [now](const auto& listener) { return now >= listener.second.until; });
+  if (!tracking_.watches_shards()) {
+    sources_.clear();
+    return;
+  }
+  if (!is_understood_()) {
+    return;
+  }
+  const auto silent = std::erase_if(
+      sources_, [now](const auto& source) { return now - source.second.asked_at > kTrust; });
+  if (silent > 0) {
+    tracking_.on_shards_unsure();
+  }
+  std::string question;
+  base::Writer(question).i64(now.as_nanoseconds());
+  for (const model::NodeId peer : connected_) {
+    // Not sent: it will be taken for silent.
+    static_cast<void>(transport_.send_frame(
+        peer, peer::Channel::bulk, peer::FrameType::ask_written_keys, model::ShardId{}, question));
+  }
+}
+
+}  // namespace ostraka::node

@@ -1,0 +1,81 @@
+#include "node/redis/meta_shard_dump.h"
+
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "kv/dump.h"
+#include "replica/replica.h"
+
+namespace ostraka::node {
+namespace {
+
+// By the gates of the very state that is dumped: the router's map may be older.
+base::Status check_all_at_home(replica::Replica& home) {
+  codec::CommandBuilder command;
+  for (std::uint32_t database = 0; database < gateway::resp::kDatabases; ++database) {
+    command.add({.code = codec::OpCode::exists, .keyspace = gateway::resp::keyspace_of(database)});
+  }
+  std::string results;
+  OSTRAKA_TRY(home.state_machine().read(command.take(), results));
+  return codec::is_sole_failure(results, codec::Failure::gate_closed)
+             ? base::fail(base::ErrorCode::database_moves)
+             : base::Status();
+}
+
+// A read that may not be stale at all shows that the copy has caught up.
+class HomeDump final : public gateway::resp::DumpRequest, private replica::Read {
+ public:
+  explicit HomeDump(NodeContext& node) : node_(node) {
+    codec::CommandBuilder builder;
+    builder.add({.code = codec::OpCode::log_time, .keyspace = gateway::resp::keyspace_of(0)});
+    command = base::Buffer::take(builder.take());
+    kind = replica::ReadKind::bounded_staleness;
+  }
+
+  ~HomeDump() override {
+    if (replica::Replica* const home = node_.replica(); home != nullptr && is_reading_) {
+      home->cancel_read(*this);
+    }
+  }
+
+  base::Result<std::unique_ptr<kv::Dump>> take() override {
+    replica::Replica* const home = node_.replica();
+    if (home == nullptr) {
+      return base::fail(base::ErrorCode::no_leader, "this node has no copy of the data yet");
+    }
+    if (!needed_.has_value() && !is_reading_) {
+      is_reading_ = true;
+      home->read(*this);
+    }
+    OSTRAKA_TRY(needed_);
+    OSTRAKA_TRY(check_all_at_home(*home));
+    home->write_out();
+    OSTRAKA_ASSIGN(auto dump, kv::Dump::take(kShard, *node_.parts.engine));
+    if (dump->index() < *needed_) {
+      return base::fail(base::ErrorCode::busy, "the engine has not taken the latest writes");
+    }
+    return dump;
+  }
+
+ private:
+  void complete(const base::Result<base::ByteView>& results) override {
+    is_reading_ = false;
+    if (results.has_value()) {
+      needed_ = node_.replica()->applied();
+    } else {
+      needed_ = std::unexpected(results.error());
+    }
+  }
+
+  NodeContext& node_;
+  bool is_reading_ = false;
+  base::Result<model::LogIndex> needed_ =
+      base::fail(base::ErrorCode::too_stale, "this node has not caught up");
+};
+
+}  // namespace
+
+std::unique_ptr<gateway::resp::DumpRequest> ask_for_home_dump(NodeContext& node) {
+  return std::make_unique<HomeDump>(node);
+}
+
+}  // namespace ostraka::node

@@ -1,0 +1,141 @@
+#include "node/redis/pubsub_frames.h"
+
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+// More than this does not wait for the end of the turn. A single message may be larger.
+constexpr std::size_t kFrameBytes = std::size_t{1} << 20;
+// The first byte of `listeners`.
+constexpr unsigned kAnew = 1;  // what was said before does not hold any more
+constexpr unsigned kAsks = 2;  // for the receiver's numbers
+
+}  // namespace
+
+ChannelFrames::ChannelFrames(port::Executor& executor, peer::Transport& transport,
+                             gateway::resp::Channels& channels, std::function<bool()> is_understood)
+    : transport_(transport),
+      channels_(channels),
+      is_understood_(std::move(is_understood)),
+      turn_end_(executor, [this] { send(); }) {
+  channels_.set_peers(this);
+}
+
+ChannelFrames::~ChannelFrames() { channels_.set_peers(nullptr); }
+
+bool ChannelFrames::has_begun() {
+  if (!begun_ && is_understood_()) {
+    begun_ = true;
+    for (const model::NodeId peer : connected_) {
+      greet(peer, true);
+    }
+  }
+  return begun_ && !connected_.empty();
+}
+
+void ChannelFrames::publish(const codec::PublishedMessage& message) {
+  if (!has_begun()) {
+    return;
+  }
+  codec::append(message, messages_);
+  if (messages_.size() >= kFrameBytes) {
+    send();
+  } else {
+    turn_end_.ask();
+  }
+}
+
+void ChannelFrames::tell(const codec::ListenerCount& count) {
+  if (!has_begun()) {
+    return;  // who connects is told everything
+  }
+  if (counts_.empty()) {
+    counts_.push_back('\0');
+  }
+  codec::append(count, counts_);
+  if (counts_.size() >= kFrameBytes) {
+    send();
+  } else {
+    turn_end_.ask();
+  }
+}
+
+void ChannelFrames::send() {
+  const std::string messages = std::exchange(messages_, {});
+  const std::string counts = std::exchange(counts_, {});
+  const auto give = [this](model::NodeId peer, peer::FrameType type, const std::string& body) {
+    return body.empty() ||
+           transport_.send_frame(peer, peer::Channel::bulk, type, model::ShardId{}, body);
+  };
+  for (const model::NodeId peer : connected_) {
+    if (misled_.contains(peer)) {
+      greet(peer, false);
+    } else if (!give(peer, peer::FrameType::listeners, counts)) {
+      misled_.insert(peer);
+    }
+    static_cast<void>(give(peer, peer::FrameType::published, messages));
+  }
+}
+
+void ChannelFrames::greet(model::NodeId peer, bool asks) {
+  std::string counts(1, static_cast<char>(kAnew | (asks ? kAsks : 0)));
+  bool sent = true;
+  const auto send = [&] {
+    sent = sent && transport_.send_frame(peer, peer::Channel::bulk, peer::FrameType::listeners,
+                                         model::ShardId{}, counts);
+    counts.assign(1, '\0');
+  };
+  channels_.visit_here([&](const codec::ListenerCount& count) {
+    codec::append(count, counts);
+    if (counts.size() >= kFrameBytes) {
+      send();
+    }
+  });
+  send();
+  if (sent) {
+    misled_.erase(peer);
+  } else {
+    misled_.insert(peer);
+  }
+}
+
+bool ChannelFrames::on_frame(model::NodeId from, peer::FrameType type, base::ByteView body) {
+  base::Reader in(body);
+  if (type == peer::FrameType::published) {
+    while (const auto message = codec::next_message(in)) {
+      channels_.deliver(*message);
+    }
+    return true;
+  }
+  if (type != peer::FrameType::listeners) {
+    return false;
+  }
+  const std::uint8_t flags = in.u8();
+  if ((flags & kAnew) != 0) {
+    channels_.forget(from);
+  }
+  while (const auto count = codec::next_count(in)) {
+    channels_.note_elsewhere(from, *count);
+  }
+  if ((flags & kAsks) != 0 && connected_.contains(from)) {
+    greet(from, false);
+  }
+  return true;
+}
+
+void ChannelFrames::on_peer(model::NodeId peer, bool connected) {
+  if (!connected) {
+    connected_.erase(peer);
+    misled_.erase(peer);
+    channels_.forget(peer);
+    return;
+  }
+  connected_.insert(peer);
+  if (begun_ || is_understood_()) {
+    begun_ = true;
+    greet(peer, true);
+  }
+}
+
+}  // namespace ostraka::node

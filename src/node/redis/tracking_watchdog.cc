@@ -1,0 +1,51 @@
+#include "node/redis/tracking_watchdog.h"
+
+#include "codec/command/operation.h"
+
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+// The replica gives up sooner (replica::Options::stale_read_timeout); one that was closed says
+// nothing.
+constexpr base::Duration kSilenceMax = base::Duration::seconds(2);
+
+base::Buffer any_read() {
+  codec::CommandBuilder builder;
+  builder.add({.code = codec::OpCode::log_time});
+  return base::Buffer::take(builder.take());
+}
+
+}  // namespace
+
+CopyWatch::CopyWatch(gateway::resp::Tracking& tracking)
+    : tracking_(tracking), question_(any_read()) {}
+
+void CopyWatch::look(replica::Replica* replica, base::Instant now) {
+  if (!tracking_.is_used() || (asks_ && now - asked_at_ < kSilenceMax)) {
+    return;
+  }
+  if (replica == nullptr || std::exchange(asks_, false)) {
+    tracking_.on_all_written();
+  }
+  if (replica == nullptr) {
+    return;
+  }
+  replica->cancel_read(*this);
+  command = question_;
+  kind = replica::ReadKind::bounded_staleness;
+  max_staleness = base::Duration();  // all that is committed now
+  asks_ = true;
+  asked_at_ = now;
+  replica->read(*this);
+}
+
+void CopyWatch::complete(const base::Result<base::ByteView>& results) {
+  asks_ = false;
+  if (!results.has_value()) {
+    tracking_.on_all_written();
+  }
+}
+
+}  // namespace ostraka::node

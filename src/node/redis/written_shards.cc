@@ -1,0 +1,318 @@
+#include "node/redis/written_shards.h"
+
+#include "codec/types/collection.h"
+#include "codec/command/operation.h"
+#include "codec/cluster/position.h"
+#include "codec/txn/transaction.h"
+#include "model/replication_descriptor.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace ostraka::node {
+namespace {
+
+constexpr base::Duration kProgressPoll = base::Duration::milliseconds(2);
+constexpr std::uint32_t kNoShardCounted = std::numeric_limits<std::uint32_t>::max();
+
+class WrittenShards final : public gateway::resp::WriteTracker {
+ public:
+  WrittenShards(NodeContext& node, LogProgressQueries& queries) : node_(node), queries_(queries) {}
+
+  void note(base::ByteView command) override {
+    if (map().directory().keyspaces.empty()) {
+      wrote_home_ = true;
+      return;
+    }
+    ++writes_;
+    if (std::exchange(has_reported_loss_, false)) {
+      std::erase_if(appointed_, [](const auto& each) { return each.second.may_be_lost; });
+    }
+    codec::CommandReader reader(command);
+    for (codec::Operation operation; reader.next(operation).value_or(false);) {
+      note_operation(operation);
+    }
+  }
+
+  std::uint32_t known_replicas() override {
+    std::uint32_t fewest = kNoShardCounted;
+    for (const auto& [shard, keyspace] : by_consensus_) {
+      fewest = std::min(fewest, majority_of(shard, keyspace));
+    }
+    for (const model::KeyspaceId keyspace : whole_keyspaces_) {
+      fewest = std::min(fewest, majority_of({}, keyspace));
+    }
+    for (const auto& [shard, written] : appointed_) {
+      if (const model::ShardRecord* const record = map().shard(shard)) {
+        fewest = std::min(fewest, std::max(written.replicas, guaranteed_by(*record->appointment)));
+      }
+    }
+    const replica::Replica* const home = node_.replica();
+    if (wrote_home_ || fewest == kNoShardCounted) {
+      const std::size_t voters =
+          home == nullptr ? 0 : home->protocol().configuration().voters.size();
+      fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
+    }
+    return fewest;
+  }
+
+  bool has_to_ask() override { return !appointed_.empty() && can_ask(); }
+
+  void await_replicas(std::int64_t wanted, base::Instant deadline,
+                      std::move_only_function<void(std::uint32_t)> done) override {
+    std::erase_if(appointed_,
+                  [this](const auto& each) { return map().shard(each.first) == nullptr; });
+    if (timer_ == nullptr) {
+      timer_ = node_.environment.executor.make_timer([this] { poll(); });
+    }
+    wait_ = std::make_shared<Wait>(std::max<std::int64_t>(wanted, 0), deadline, std::move(done));
+    timer_->arm(node_.now());
+  }
+
+  std::string_view quorum_of_last_chain_write() override {
+    std::string_view quorum = "all";
+    for (const auto& [shard, written] : appointed_) {
+      const model::ShardRecord* const record = map().shard(shard);
+      if (written.write != writes_ || record == nullptr) {
+        continue;
+      }
+      const model::Appointment& chain = *record->appointment;
+      if (chain.backups.empty()) {
+        return "primary";
+      }
+      quorum = chain.backups.size() + 1 < chain.members.voters.size() ? "backups" : quorum;
+    }
+    return quorum;
+  }
+
+ private:
+  // The writes to one shard with a primary or a chain.
+  struct Written {
+    model::Term epoch;        // not after that of the oldest write that no backup is known to have
+    std::uint64_t write = 0;  // the number of the last one
+    // A log that reaches `end` in `end_term` has all of them; none: the primary was not asked yet.
+    std::optional<model::LogIndex> end = {};
+    model::Term end_term = {};
+    std::uint32_t replicas = 0;  // known to have all of them
+    bool is_complete = false;    // the primary has no other replicas
+    bool may_be_lost = false;    // by a takeover in the mode performance
+  };
+  struct Wait {
+    std::int64_t wanted = 0;
+    base::Instant deadline;
+    std::move_only_function<void(std::uint32_t)> done;
+    std::size_t unanswered = 0;
+  };
+
+  [[nodiscard]] const router::ShardMap& map() const { return node_.parts.router()->map(); }
+
+  [[nodiscard]] bool can_ask() const {
+    const replica::Replica* const home = node_.replica();
+    return home != nullptr && home->cluster_version() >= model::kClusterVersionPipelineOrder;
+  }
+
+  void note_operation(const codec::Operation& operation) {
+    if (codec::has_no_key(operation.code) || codec::is_read(operation.code) ||
+        codec::is_guard(operation.code)) {
+      return;
+    }
+    if (!codec::is_about_many(operation.code) && operation.code != codec::OpCode::run_script) {
+      codec::visit_keys(operation, [this](model::KeyspaceId keyspace, base::ByteView key) {
+        note_key(keyspace, key);
+        return true;
+      });
+      return;
+    }
+    // A script may write keys that it does not name.
+    note_key(operation.keyspace, std::nullopt);
+    if (operation.code == codec::OpCode::swap_keyspaces) {
+      note_key(operation.keyspace2, std::nullopt);
+    } else if (operation.code == codec::OpCode::run_script) {
+      for (const codec::KeyName& name :
+           codec::decode_key_names(operation.key2).value_or(std::vector<codec::KeyName>())) {
+        note_key(name.keyspace, name.key);
+      }
+    }
+  }
+
+  // Without a key: any key of the keyspace.
+  void note_key(model::KeyspaceId id, std::optional<base::ByteView> key) {
+    wrote_home_ = wrote_home_ || !model::is_partitioned(id);
+    const model::KeyspaceRecord* const keyspace = map().keyspace(id);
+    if (keyspace == nullptr || !model::descriptor_of(keyspace->replication).has_shards) {
+      return;
+    }
+    if (key.has_value()) {
+      position_.clear();
+      codec::append_position(position_, keyspace->partition, *key);
+      if (const model::ShardRecord* const shard = map().find(id, position_)) {
+        note_shard(*shard);
+      }
+    } else if (model::descriptor_of(keyspace->replication).has_external_configuration) {
+      for (const model::ShardRecord& shard : map().shards(id)) {
+        note_shard(shard);
+      }
+    } else {
+      whole_keyspaces_.insert(id);
+    }
+  }
+
+  void note_shard(const model::ShardRecord& shard) {
+    if (!shard.appointment) {
+      const bool is_new = by_consensus_.try_emplace(shard.id, shard.bounds.keyspace).second;
+      if (is_new && by_consensus_.size() > 2 * map().directory().shards.size()) {
+        forget_merged_shards();
+      }
+      return;
+    }
+    const auto [at, is_new] = appointed_.try_emplace(shard.id);
+    Written& written = at->second;
+    model::Term epoch = written.epoch;
+    if (is_new || written.replicas > 0) {
+      // A deposed primary may still acknowledge the writes of its own node.
+      const replica::Replica* const here = node_.parts.store->find(shard.id);
+      const bool is_deposed =
+          here != nullptr && here->leads() && shard.appointment->primary != node_.identity.node;
+      epoch = is_deposed ? model::Term() : shard.appointment->epoch;
+    }
+    written = {.epoch = epoch, .write = writes_};
+  }
+
+  void forget_merged_shards() {
+    std::erase_if(by_consensus_, [this](const auto& each) {
+      const bool is_gone = map().shard(each.first) == nullptr;
+      if (is_gone && map().keyspace(each.second) != nullptr) {
+        whole_keyspaces_.insert(each.second);
+      }
+      return is_gone;
+    });
+  }
+
+  // A majority less the leader. If the shard is none or gone: the fewest in its keyspace.
+  [[nodiscard]] std::uint32_t majority_of(model::ShardId id, model::KeyspaceId keyspace) const {
+    const model::ShardRecord* const known = map().shard(id);
+    const auto& heard = node_.parts.agent->reports().heard();
+    std::uint32_t fewest = kNoShardCounted;
+    for (const model::ShardRecord& shard :
+         known == nullptr ? map().shards(keyspace) : std::span(known, 1)) {
+      const auto report = heard.find(shard.id);
+      const std::ptrdiff_t voters =
+          report == heard.end()
+              ? std::min<std::ptrdiff_t>(std::ssize(shard.holders),
+                                         map().keyspace(keyspace)->replicas)
+              : std::ranges::count_if(report->second.report.copies, &cluster::ReportedCopy::votes);
+      fewest = std::min(fewest, static_cast<std::uint32_t>(voters / 2));
+    }
+    return fewest;
+  }
+
+  // Without asking the primary. Where it can be asked, this node's directory is not trusted: it may
+  // not know yet that a backup was dropped.
+  [[nodiscard]] std::uint32_t guaranteed_by(const model::Appointment& appointment) const {
+    if (model::has_mode(appointment.rules, model::BackupMode::performance)) {
+      return 0;
+    }
+    if (!can_ask()) {
+      return static_cast<std::uint32_t>(appointment.backups.size());
+    }
+    return model::has_mode(appointment.rules, model::BackupMode::protection) ? 1 : 0;
+  }
+
+  [[nodiscard]] bool is_settled(const Written& written) const {
+    return written.may_be_lost || written.is_complete ||
+           (written.end.has_value() && written.replicas >= wait_->wanted);
+  }
+
+  [[nodiscard]] bool is_all_settled() const {
+    return std::ranges::all_of(appointed_,
+                               [this](const auto& each) { return is_settled(each.second); });
+  }
+
+  void poll() {
+    if (node_.now() >= wait_->deadline || is_all_settled()) {
+      has_reported_loss_ =
+          std::ranges::any_of(appointed_, [](const auto& each) { return each.second.may_be_lost; });
+      auto done = std::move(wait_->done);
+      wait_.reset();  // late answers are ignored
+      done(known_replicas());
+      return;
+    }
+    timer_->arm(wait_->deadline);
+    wait_->unanswered = 1;
+    for (const auto& [shard, written] : appointed_) {
+      if (is_settled(written)) {
+        continue;
+      }
+      ++wait_->unanswered;
+      queries_.ask(shard, [this, wait = std::weak_ptr(wait_),
+                           shard](const std::optional<cluster::LogProgress>& progress) {
+        if (wait.expired()) {
+          return;
+        }
+        if (progress.has_value()) {
+          take(shard, *progress);
+        }
+        on_answered();
+      });
+    }
+    on_answered();
+  }
+
+  void on_answered() {
+    if (--wait_->unanswered == 0) {
+      timer_->arm(is_all_settled() ? node_.now()
+                                   : std::min(node_.now() + kProgressPoll, wait_->deadline));
+    }
+  }
+
+  void take(model::ShardId shard, const cluster::LogProgress& progress) {
+    const model::ShardRecord* const record = map().shard(shard);
+    Written& written = appointed_.at(shard);
+    // The log of a later primary says nothing about writes that only its predecessor had.
+    if (record == nullptr ||
+        (model::has_mode(record->appointment->rules, model::BackupMode::performance) &&
+         progress.term != written.epoch)) {
+      written.may_be_lost = written.replicas == 0;
+      written.is_complete = true;
+      return;
+    }
+    if (!written.end.has_value() || written.end_term != progress.term) {
+      written.end = progress.last;
+      written.end_term = progress.term;
+    }
+    const auto count = static_cast<std::size_t>(std::ranges::count_if(
+        progress.followers, [&written](model::LogIndex index) { return index >= *written.end; }));
+    written.replicas = std::max(written.replicas, static_cast<std::uint32_t>(count));
+    written.is_complete = count == progress.followers.size();
+  }
+
+  NodeContext& node_;
+  LogProgressQueries& queries_;
+  bool wrote_home_ = false;
+  // The next write forgets writes that a WAIT has reported as not replicated and that never will
+  // be; otherwise a pooled connection would report 0 for ever after one takeover.
+  bool has_reported_loss_ = false;
+  std::uint64_t writes_ = 0;
+  std::map<model::ShardId, model::KeyspaceId> by_consensus_;
+  std::set<model::KeyspaceId> whole_keyspaces_;  // with consensus
+  std::map<model::ShardId, Written> appointed_;
+  std::string position_;
+  std::shared_ptr<Wait> wait_;  // null: no WAIT is under way
+  std::unique_ptr<port::Timer> timer_;
+};
+
+}  // namespace
+
+std::unique_ptr<gateway::resp::WriteTracker> track_written_shards(NodeContext& node,
+                                                                  LogProgressQueries& queries) {
+  return std::make_unique<WrittenShards>(node, queries);
+}
+
+}  // namespace ostraka::node

@@ -1,0 +1,84 @@
+// A keyspace is looked at and altered while it serves.
+#include "node/tests/fixtures/keyspaces_world_test.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+namespace ostraka::node::testing {
+namespace {
+
+bool says(const std::string& answer, const std::string& part) {
+  return answer.find(part) != std::string::npos;
+}
+
+TEST_F(KeyspacesTest, CopiesAreAddedAndRemovedWhenOthersAreWanted) {
+  start_cluster();
+  create(R"("name":"orders","database":17,"partition":"range","split_at":["key2"])");
+  fill(17, 20);
+  for (std::size_t i : {3U, 4U}) {
+    Options joining = NodeTest::joining("n1:7");
+    joining.dead_after = member().dead_after;
+    start(i, std::move(joining));
+    ASSERT_TRUE(run_until([&] { return machines_[i]->ready; }));
+  }
+  const auto copies = [this] {
+    std::size_t count = 0;
+    for (std::size_t i = 0; i < 5; ++i) {
+      count += pieces(i).size();
+    }
+    return count;
+  };
+  ASSERT_TRUE(run_until([&] { return copies() == 6; }));
+  const auto alter = [this](const std::string& fields) {
+    return post(0, "keyspace/alter", R"({"name":"orders",)" + fields + "}");
+  };
+  EXPECT_TRUE(says(alter(R"("replicas":2)"), "1, 3 or 5"));
+  EXPECT_TRUE(says(alter(R"("database":19)"), "'database' of a keyspace cannot change"));
+  EXPECT_TRUE(says(post(0, "keyspace/alter", R"({"name":"other","replicas":3})"), "'other'"));
+
+  EXPECT_TRUE(says(alter(R"("replicas":5)"), R"("replicas":5)"));
+  EXPECT_TRUE(run_until([&] { return copies() == 10; }, Duration::seconds(60))) << copies();
+  expect_filled(4, 17, 20);
+  EXPECT_TRUE(says(alter(R"("replicas":1)"), R"("replicas":1)"));
+  EXPECT_TRUE(run_until([&] { return copies() == 2; }, Duration::seconds(60))) << copies();
+  expect_filled(3, 17, 20);
+}
+
+TEST_F(KeyspacesTest, WhatIsWrongWithAKeyspaceIsSaid) {
+  start_cluster();
+  create(R"("name":"orders","database":17,"partition":"range")");
+  const auto show = [this] { return post(0, "keyspace/show", R"({"name":"orders"})"); };
+  ASSERT_TRUE(run_until([&] { return says(show(), R"("troubles":[])"); })) << show();
+  machines_[2]->crash();
+  EXPECT_TRUE(run_until([&] { return says(show(), "a copy is missing: n3 does not answer"); }))
+      << show();
+  EXPECT_TRUE(says(post(0, "keyspace/alter", R"({"name":"orders","replicas":5})"),
+                   "orders: 5 replicas are wanted, there are 3 nodes for them"));
+  EXPECT_TRUE(says(post(0, "keyspace/show", R"({"name":"x"})"), "'x'"));
+}
+
+// Its shards elect others, and it seems to lead too few: whoever controls the cluster from then on
+// must not give it any.
+TEST_F(KeyspacesTest, WhoHasJustDiedIsNotAskedToLead) {
+  start_cluster();
+  create(R"("name":"orders","database":18,"partition":"slots","shards":12)");
+  run_until([] { return false; }, Duration::seconds(3));
+  const std::size_t lost = *leader();
+  const std::string asked =
+      "node " + std::to_string(machines_[lost]->node->id().value()) + " leads (to spread";
+  const auto count = [&] {
+    std::size_t lines = 0;
+    for (std::size_t i = 0; i < 3; ++i) {
+      lines += i == lost ? 0 : machines_[i]->log.count(asked);
+    }
+    return lines;
+  };
+  const std::size_t before = count();
+  machines_[lost]->crash();
+  run_until([] { return false; }, Duration::seconds(8));
+  EXPECT_EQ(count(), before);
+}
+
+}  // namespace
+}  // namespace ostraka::node::testing

@@ -1,0 +1,174 @@
+// A database that moves while it is backed up, while a transaction of its source cannot end, and
+// while a shard of its target goes on by force.
+#include "codec/cluster/migration_fence.h"
+#include "node/tests/fixtures/txn_world_test.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+namespace ostraka::node::testing {
+namespace {
+
+using ::testing::AnyOf;
+using ::testing::ElementsAre;
+using ::testing::StartsWith;
+
+using OverdueTransaction = StagingWorldTest;
+using BackupOfACutDatabase = StagingWorldTest;
+
+TEST_F(BackupOfACutDatabase, IsToldThatItsKeyspaceIsGoneAndNotToTryAgain) {
+  ASSERT_TRUE(order_move("range"));
+  ASSERT_TRUE(await_end_of_move());
+  const std::string part = std::to_string(map().database(0)->id.value());
+  const std::string fix = "OSTRAKA.BACKUP FIX 60000 1 0 " + part + " 0";
+  const std::string moment = std::to_string(std::stoll(say(0, fix)));
+  ASSERT_TRUE(order_move("whole"));
+  ASSERT_TRUE(await_end_of_move());
+  const std::string rows = "OSTRAKA.BACKUP ROWS " + part + " " + moment + " " + moment;
+  for (const std::string& question :
+       {fix, "OSTRAKA.BACKUP RENEW " + moment + " 0 " + part + " 0", rows + R"( "" "")"}) {
+    EXPECT_THAT(say(0, question), StartsWith("-ERR not found")) << question;
+  }
+}
+
+TEST_F(OverdueTransaction, PutsOffTheSwitchAndTheDatabaseServesMeanwhile) {
+  const std::size_t lone = create_lone();  // the older keyspace decides
+  ASSERT_TRUE(order_move("range"));
+  ASSERT_TRUE(await_end_of_move());
+  const std::size_t client = (lone + 1) % 3;
+  const std::size_t other = (lone + 2) % 3;
+  ASSERT_THAT(pipeline(client, {"SELECT 0", "SET a 1"}), ElementsAre("OK", "OK"));
+  send(client, {"MOVE a 18"});
+  run_until_staged();
+  for (const std::size_t i : {client, other}) {
+    fabric_.cut(machines_[lone]->name, machines_[i]->name);
+  }
+  wait(Duration::seconds(4));
+
+  ASSERT_TRUE(order_move("whole"));
+  wait(Duration::seconds(4));
+  ASSERT_NE(map().database(0), nullptr);
+  EXPECT_EQ(map().database(0)->phase, model::CutPhase::emptying);
+  EXPECT_THAT(pipeline(other, {"SELECT 0", "INCR n"}), ElementsAre("OK", "1"));
+
+  fabric_.heal_all();
+  ASSERT_TRUE(await_end_of_move());
+  EXPECT_THAT(pipeline(other, {"GET n", "GET a", "SELECT 18", "GET a"}),
+              AnyOf(ElementsAre("1", "1", "OK", ""), ElementsAre("1", "", "OK", "1")));
+}
+
+// Five nodes. Two that have got the first keys of database 0 are lost while the last ones are
+// copied; the third copy of that shard has heard of nothing.
+class RecoveredTarget : public StagingWorldTest {
+ protected:
+  static constexpr std::size_t kNodes = 5;
+  static constexpr int kSmallKeys = 4;
+  static constexpr int kLargeKeys = 24;
+
+  struct Loss {
+    std::array<std::size_t, 2> gone;
+    std::size_t behind;
+  };
+
+  void SetUp() override {
+    for (std::size_t i = 0; i < kNodes; ++i) {
+      Options options = member();
+      options.cluster.push_back({.name = "n4", .address = "n4:7"});
+      options.cluster.push_back({.name = "n5", .address = "n5:7"});
+      start(i, std::move(options));
+    }
+    ASSERT_TRUE(run_until([this] {
+      return leader().has_value() &&
+             replica(*leader())->cluster_version() >= model::kClusterVersionCutting;
+    }));
+    controller_ = *leader();
+    connect(controller_);
+    ASSERT_EQ(say(0, "MSET a 1 b 2 c 3 d 4"), "OK");
+    for (int i = 0; i < kLargeKeys; ++i) {
+      say(0, "SETRANGE z" + std::to_string(i) + " 150000 x");
+    }
+    fabric_.options().bytes_per_ms = 1000;
+    ASSERT_TRUE(order_move("range", R"(,"split_at":["b","c","d","e"])"));
+    const std::optional<Loss> loss = choose_loss(map().shards(map().database(0)->id));
+    ASSERT_TRUE(loss.has_value());
+    lose(loss.value_or(Loss()));
+  }
+
+  // Of one shard alone, which is not the last one, and without the controller.
+  [[nodiscard]] std::optional<Loss> choose_loss(std::span<const model::ShardRecord> shards) const {
+    const auto has = [](const model::ShardRecord& shard, std::size_t machine) {
+      return std::ranges::count(shard.holders, machine, machine_of) > 0;
+    };
+    for (const model::ShardRecord& shard : shards.first(shards.size() - 1)) {
+      for (std::size_t i = 0; i < 3 && !has(shard, controller_); ++i) {
+        const auto holder = [&](std::size_t at) { return machine_of(shard.holders[(i + at) % 3]); };
+        if (std::ranges::count_if(shards, [&](const model::ShardRecord& each) {
+              return has(each, holder(0)) && has(each, holder(1));
+            }) == 1) {
+          return Loss{.gone = {holder(0), holder(1)}, .behind = holder(2)};
+        }
+      }
+    }
+    return std::nullopt;
+  }
+
+  void lose(const Loss& loss) {
+    for (const std::size_t i : loss.gone) {
+      fabric_.cut(machines_[i]->name, machines_[loss.behind]->name);
+    }
+    ASSERT_TRUE(run_until([this] {
+      return codec::decode_progress(map().database(0)->progress)
+                 .value_or(codec::MoveProgress())
+                 .keys > kSmallKeys;
+    }));
+    for (const std::size_t i : loss.gone) {
+      machines_[i]->crash();
+    }
+    log().lines.clear();
+  }
+
+  KeptLog& log() { return machines_[controller_]->log; }
+
+  void recover() {
+    bool has_begun = false;
+    for (int tried = 0; tried < 100 && !has_begun; ++tried) {
+      wait(Duration::milliseconds(200));
+      has_begun = post(controller_, "shard/recover", R"({"recover":true,"force":true})")
+                      .contains(R"("recovering":[{)");
+    }
+    ASSERT_TRUE(has_begun);
+  }
+
+  void expect_all_keys() {
+    ASSERT_TRUE(await_end_of_move());
+    EXPECT_EQ(log().count("begins again"), 1U);
+    EXPECT_THAT(pipeline(0, {"MGET a b c d", "DBSIZE"}),
+                ElementsAre("1 2 3 4", std::to_string(kSmallKeys + kLargeKeys)));
+  }
+
+  std::size_t controller_ = 0;
+};
+
+TEST_F(RecoveredTarget, IsFilledAgainThoughTheRunHasNoticedNothing) {
+  recover();
+  expect_all_keys();
+  EXPECT_EQ(log().count("is interrupted"), 0U);
+}
+
+TEST_F(RecoveredTarget, IsFilledAgainByARunThatWouldGoOnWhereTheLastOneEnded) {
+  ASSERT_TRUE(run_until([this] { return log().count("is interrupted") > 0; }));
+  recover();
+  expect_all_keys();
+}
+
+}  // namespace
+}  // namespace ostraka::node::testing

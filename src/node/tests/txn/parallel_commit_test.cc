@@ -1,0 +1,54 @@
+// Commands that are staged in all of their shards at once, while one of those does not answer.
+#include "codec/txn/transaction.h"
+#include "node/tests/fixtures/redis_world_test.h"
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <cstddef>
+#include <string>
+
+namespace ostraka::node::testing {
+namespace {
+
+class OneRoundTest : public RedisWorldTest {
+ protected:
+  // One that lies in the only shard of database 18 that the machine has; empty while it has none.
+  std::string key_at(std::size_t machine) {
+    const auto database = machines_[machine]->node->router()->database(18);
+    for (const model::ShardId shard : pieces(machine)) {
+      const auto& bounds = machines_[machine]->node->store()->find(shard)->state_machine().bounds();
+      if (database.has_value() && bounds.has_value() && bounds->keyspace == database->keyspace) {
+        return bounds->lower + "!";
+      }
+    }
+    return {};
+  }
+};
+
+TEST_F(OneRoundTest, OneRefusalFreesWhatIsStagedThoughAnotherShardIsSilent) {
+  create(R"("name":"lone","database":18,"partition":"range","split_at":["b","c"],"replicas":1)");
+  ASSERT_TRUE(
+      run_until([this] { return !key_at(0).empty() && !key_at(1).empty() && !key_at(2).empty(); }));
+  const std::string free = key_at(0);
+  const std::string taken = key_at(1);
+  const std::string silent = key_at(2);
+  ASSERT_EQ(say(0, "SELECT 18"), "OK");
+  ASSERT_EQ(say(1, "SELECT 18"), "OK");
+  ASSERT_EQ(say(0, fmt::format("EXISTS {} {} {}", free, taken, silent)), "0");
+  ASSERT_EQ(say(0, fmt::format("SET {} old", taken)), "OK");
+
+  fabric_.cut("n1", "n3");
+  send(0, {fmt::format("MSETNX {} new {} new {} new", free, taken, silent)});
+  scheduler_.run_until(scheduler_.now() + Duration::milliseconds(50));
+  const base::Instant asked_at = scheduler_.now();
+  EXPECT_EQ(say(1, fmt::format("GET {}", free)), "");
+  EXPECT_LT((scheduler_.now() - asked_at).as_milliseconds(), codec::kClaimLeaseMs / 2);
+
+  fabric_.heal_all();
+  EXPECT_EQ(answers(0, 1).front(), "0");
+  EXPECT_EQ(say(0, fmt::format("EXISTS {} {} {}", free, taken, silent)), "1");
+}
+
+}  // namespace
+}  // namespace ostraka::node::testing

@@ -1,0 +1,344 @@
+#include "placement/internal/cluster_model.h"
+
+#include "model/replication_descriptor.h"
+
+#include <algorithm>
+#include <cmath>
+#include <numeric>
+#include <utility>
+
+namespace ostraka::placement {
+namespace {
+
+// A shared host is worse than anything else together, a shared label than a leader elsewhere.
+constexpr Misplacement kSameHost = 100'000;
+constexpr Misplacement kSameLabel = 1'000;
+constexpr Misplacement kLeadsElsewhere = 100;
+
+constexpr const char* kHost = "host";
+
+// Below so many operations a second, for a node of capacity 1, a cluster is idle: nothing is worth
+// moving for them.
+constexpr double kIdleLoad = 100;
+
+// Loads come and go: a move that only hands a surplus of leaders on has to be worth it though both
+// nodes' loads were so much other than they seem, or it would go round for ever. To doubt every
+// move would stop a new node 15 % short of its share.
+constexpr double kDoubt = 0.05;
+constexpr std::size_t kLeaders = 1;  // in Amounts
+constexpr std::size_t kLoad = 2;
+
+// Numbers of nodes are small (model/ids.h).
+constexpr std::uint32_t kNodeIdMax = 65'535;
+
+// Half the square of the distance from even, and more where it is large: with squares alone a node
+// with 12 % too much load and 8 % too few copies would be at rest. Beyond kFar it grows slowly
+// again, or a node with one shard that is too hot for any node would lose all others.
+constexpr double kSteep = 300;
+constexpr double kFar = 0.2;
+
+double unevenness(double level) {
+  const double off = std::abs(level - 1);
+  const double near = std::min(off, kFar);
+  const double square = near * near;
+  const double beyond = off - near;
+  return square / 2 + kSteep * square * square / 4 +
+         beyond * (near + kSteep * near * square + beyond / 2);
+}
+
+// How fast that grows with the level.
+double slope(double level) {
+  const double off = std::abs(level - 1);
+  const double near = std::min(off, kFar);
+  return std::copysign(off + kSteep * near * near * near, level - 1);
+}
+
+double capacity_of(const NodePicture& node) {
+  // Within bounds that keep every sum a number, whatever a node reports.
+  return node.capacity > 0 ? std::clamp(node.capacity, 0.01, 1e6) : 1;
+}
+
+bool is_preferred(const NodePicture& node, const std::string& wanted) {
+  const std::size_t equals = wanted.find('=');
+  const auto label = node.labels.find(wanted.substr(0, equals));
+  return label != node.labels.end() && equals != std::string::npos &&
+         label->second == wanted.substr(equals + 1);
+}
+
+}  // namespace
+
+bool Place::is_full(std::uint64_t more) const {
+  const double size = static_cast<double>(node->disk_used) + static_cast<double>(node->disk_free);
+  const double used = static_cast<double>(node->disk_used) + static_cast<double>(bytes_coming) +
+                      static_cast<double>(more);
+  return used > kDiskFull * size && size > 0;
+}
+
+bool Policy::prefers(const Place& place) const {
+  return leading.empty() || std::ranges::binary_search(leading, &place);
+}
+
+std::size_t voters_of(std::size_t count, const model::KeyspaceRecord& keyspace) {
+  if (model::descriptor_of(keyspace.replication).has_external_configuration) {
+    return std::min<std::size_t>(count, 5);
+  }
+  return count >= 5 ? 5 : count >= 3 ? 3 : count > 0;
+}
+
+Misplacement joining(const Policy& policy, std::span<Place* const> copies, const Place& more) {
+  Misplacement sum = 0;
+  for (const Place* copy : copies) {
+    for (const std::size_t label : policy.labels) {
+      if (copy->domains[label] == more.domains[label]) {
+        sum += label == 0 ? kSameHost : kSameLabel;
+      }
+    }
+  }
+  const auto preferred = [&policy](const Place* copy) { return policy.prefers(*copy); };
+  if (!policy.leading.empty() && preferred(&more) && std::ranges::none_of(copies, preferred)) {
+    sum -= kLeadsElsewhere;
+  }
+  return sum;
+}
+
+Misplacement misplacement(const Policy& policy, std::span<Place* const> copies) {
+  Misplacement sum = policy.leading.empty() ? 0 : kLeadsElsewhere;
+  for (std::size_t i = 0; i < copies.size(); ++i) {
+    sum += joining(policy, copies.first(i), *copies[i]);
+  }
+  return sum;
+}
+
+Cluster::Cluster(const Picture& picture, const model::KeyspaceRecord* extra) : picture_(picture) {
+  find_removed();
+  add_places();
+  add_domains(kHost);
+  for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
+    add_labels(keyspace);
+  }
+  if (extra != nullptr) {
+    add_labels(*extra);
+  }
+  for (const model::KeyspaceRecord& keyspace : picture.keyspaces) {
+    if (extra == nullptr || keyspace.id != extra->id) {
+      add_policy(keyspace);
+    }
+  }
+  if (extra != nullptr) {
+    add_policy(*extra);
+  }
+  std::ranges::sort(policies_, {}, [](const Policy& policy) { return policy.keyspace->id; });
+  add_up();
+}
+
+void Cluster::find_removed() {
+  std::vector<bool> is_known(kNodeIdMax + 1);
+  const auto is_new = [&is_known](model::NodeId node) {
+    if (node.value() > kNodeIdMax || is_known[node.value()]) {
+      return false;
+    }
+    is_known[node.value()] = true;
+    return true;
+  };
+  for (const NodePicture& node : picture_.nodes) {
+    is_new(node.id);
+  }
+  removed_.push_back({.id = {}, .alive = false, .given_up = true});
+  for (const ShardPicture& shard : picture_.shards) {
+    for (const ReplicaPicture& replica : shard.replicas) {
+      if (is_new(replica.node)) {
+        removed_.push_back({.id = replica.node, .alive = false, .given_up = true});
+      }
+    }
+  }
+}
+
+void Cluster::add_places() {
+  places_.resize(removed_.size() + picture_.nodes.size());
+  for (std::size_t i = 0; i < places_.size(); ++i) {
+    Place& place = places_[i];
+    place.node = i < removed_.size() ? &removed_[i] : &picture_.nodes[i - removed_.size()];
+    place.capacity = capacity_of(*place.node);
+    staying_ += place.stays() ? 1 : 0;
+    if (const std::uint32_t id = place.node->id.value(); id <= kNodeIdMax) {
+      index_.resize(std::max<std::size_t>(index_.size(), id + 1));
+      index_[id] = static_cast<std::uint32_t>(i);
+    }
+  }
+}
+
+void Cluster::add_labels(const model::KeyspaceRecord& keyspace) {
+  for (const std::string& label : keyspace.spread) {
+    if (std::ranges::find(labels_, label) == labels_.end()) {
+      add_domains(label);
+    }
+  }
+}
+
+// A node without the label stands alone: nothing says that it shares anything.
+void Cluster::add_domains(const std::string& label) {
+  labels_.push_back(label);
+  std::map<std::string, std::uint32_t> numbers;
+  for (std::uint32_t i = 0; i < places_.size(); ++i) {
+    const auto value = places_[i].node->labels.find(label);
+    places_[i].domains.push_back(value == places_[i].node->labels.end()
+                                     ? i
+                                     : numbers.emplace(value->second, i).first->second);
+  }
+}
+
+void Cluster::add_policy(const model::KeyspaceRecord& keyspace) {
+  Policy policy{.keyspace = &keyspace,
+                .voters = voters_of(std::max<std::size_t>(keyspace.replicas, 1), keyspace)};
+  policy.labels.push_back(0);
+  for (const std::string& label : keyspace.spread) {
+    const auto found =
+        static_cast<std::size_t>(std::ranges::find(labels_, label) - labels_.begin());
+    if (std::ranges::find(policy.labels, found) == policy.labels.end()) {
+      policy.labels.push_back(found);
+    }
+  }
+  if (!keyspace.prefer_leader.empty()) {
+    for (const Place& place : places()) {
+      if (place.stays() && is_preferred(*place.node, keyspace.prefer_leader)) {
+        policy.leading.push_back(&place);
+      }
+    }
+  }
+  policies_.push_back(std::move(policy));
+}
+
+void Cluster::add_up() {
+  Amounts sum = {};
+  for (const ShardPicture& shard : picture_.shards) {
+    for (const ReplicaPicture& replica : shard.replicas) {
+      Place& place = at(replica.node);
+      const Amounts amounts = copy_of(shard, replica.node == shard.leader);
+      for (std::size_t i = 0; i < sum.size(); ++i) {
+        place.level[i] += amounts[i];
+        sum[i] += amounts[i];
+      }
+      if (!replica.caught_up && !replica.voter && place.takes()) {
+        ++copies_;
+        ++place.copies_to;
+        ++at(shard.leader).copies_from;
+        place.bytes_coming += shard.bytes;
+      }
+    }
+  }
+  double capacity = 0;
+  for (const Place& place : places()) {
+    capacity += place.stays() ? place.capacity : 0;
+  }
+  capacity = std::max(capacity, 0.01);
+  sum[2] = std::max(sum[2], kIdleLoad * capacity);
+  for (std::size_t i = 0; i < sum.size(); ++i) {
+    due_[i] = sum[i] > 0 ? sum[i] / capacity : 1;
+    for (Place& place : places_) {
+      place.level[i] /= due_[i] * place.capacity;
+      place.pressure[i] = slope(place.level[i]);
+    }
+  }
+}
+
+Place& Cluster::at(model::NodeId node) {
+  return places_[node.value() < index_.size() ? index_[node.value()] : 0];
+}
+
+Policy* Cluster::policy_of(model::KeyspaceId keyspace) {
+  if (latest_ == nullptr || latest_->keyspace->id != keyspace) {
+    const auto found = std::ranges::lower_bound(
+        policies_, keyspace, {}, [](const Policy& policy) { return policy.keyspace->id; });
+    latest_ = found != policies_.end() && found->keyspace->id == keyspace ? &*found : nullptr;
+  }
+  return latest_;
+}
+
+Places Cluster::best_spread(const Policy& policy, std::size_t count) {
+  Places chosen;
+  while (chosen.size() < std::min(count, staying_)) {
+    Place* best = nullptr;
+    Misplacement least = 0;
+    for (Place& place : places()) {
+      if (place.stays() && std::ranges::find(chosen, &place) == chosen.end()) {
+        const Misplacement added = joining(policy, chosen, place);
+        if (best == nullptr || added < least) {
+          best = &place;
+          least = added;
+        }
+      }
+    }
+    chosen.push_back(best);
+  }
+  return chosen;
+}
+
+Misplacement Cluster::lowest_misplacement(Policy& policy) {
+  if (!policy.lowest) {
+    const std::size_t count = voters_of(std::min(policy.voters, staying_), *policy.keyspace);
+    policy.lowest = misplacement(policy, best_spread(policy, count));
+  }
+  return *policy.lowest;
+}
+
+void Cluster::begin_copy(const ShardPicture& shard, Place& to) {
+  ++copies_;
+  ++to.copies_to;
+  ++at(shard.leader).copies_from;
+  to.bytes_coming += shard.bytes;
+  add(to, copy_of(shard, false));
+}
+
+void Cluster::change(Place& place, const Amounts& amounts, double sign) const {
+  for (std::size_t i = 0; i < amounts.size(); ++i) {
+    place.level[i] += sign * amounts[i] / (due_[i] * place.capacity);
+    place.pressure[i] = slope(place.level[i]);
+  }
+}
+
+double Cluster::size_of(const Amounts& amounts) const {
+  double size = 0;
+  for (std::size_t i = 0; i < amounts.size(); ++i) {
+    size += amounts[i] / due_[i];
+  }
+  return size;
+}
+
+double Cluster::relief(const Place& from, const Amounts& amounts, double doubt) const {
+  double sum = 0;
+  for (std::size_t i = 0; i < amounts.size(); ++i) {
+    const double part = amounts[i] / (due_[i] * from.capacity);
+    const double level = i == kLoad ? from.level[i] * (1 - doubt) : from.level[i];
+    sum += unevenness(level) - unevenness(level - part);
+  }
+  return from.capacity * sum / size_of(amounts);
+}
+
+double Cluster::burden(const Place& to, const Amounts& amounts, double doubt) const {
+  double sum = 0;
+  for (std::size_t i = 0; i < amounts.size(); ++i) {
+    const double part = amounts[i] / (due_[i] * to.capacity);
+    const double level = i == kLoad ? to.level[i] * (1 + doubt) : to.level[i];
+    sum += unevenness(level + part) - unevenness(level);
+  }
+  return to.capacity * sum / size_of(amounts);
+}
+
+double Cluster::worth(const Place& from, const Place& to, const Amounts& amounts,
+                      double threshold) const {
+  const double ahead = from.level[kLeaders] - to.level[kLeaders];
+  const double moved = amounts[kLeaders] / due_[kLeaders] * (1 / from.capacity + 1 / to.capacity);
+  const double doubt = ahead > 0 && ahead < moved ? kDoubt : 0;
+  return size_of(amounts) * (relief(from, amounts, doubt) - burden(to, amounts, doubt) - threshold);
+}
+
+double Cluster::worth_at_most(const Place& from, const Place& to, const Amounts& amounts,
+                              double threshold) const {
+  double sum = 0;
+  for (std::size_t i = 0; i < amounts.size(); ++i) {
+    sum += amounts[i] / due_[i] * (from.pressure[i] - to.pressure[i] - threshold);
+  }
+  return sum;
+}
+
+}  // namespace ostraka::placement

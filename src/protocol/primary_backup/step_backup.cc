@@ -1,0 +1,232 @@
+// Whoever is not primary: takes entries and snapshots, promises, passes on along a chain, and finds
+// out whether it has answered what the primary lacks.
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "protocol/primary_backup/primary_backup.h"
+#include "protocol/core/admission.h"
+#include "protocol/core/reads/lease.h"
+#include "protocol/core/membership.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace ostraka::protocol::appointed {
+
+void Appointed::hear_primary(const Message& message) {
+  watch_.heard = now_;
+  watch_.is_unreachable = false;
+  watch_.was_deposed = false;
+  transfer_.settle(message.from, hard_.term, *out_);
+  watch_.suspect = {};
+  if (following_.is_in_line || installing_) {
+    return;
+  }
+  const model::LogIndex vouched = vouched_for();
+  if ((message.flags & kFlagAhead) == 0 || vouched <= stable_ ||
+      log_.term_at(vouched) == hard_.term || planted(base::PlantedBug::appointed_parted_stays)) {
+    following_.is_in_line = true;
+    return;
+  }
+  if (known_ == nullptr || known_->ends_of != hard_.term) {
+    return;
+  }
+  const model::LogIndex kept = kept_by_primary(vouched);
+  following_.is_in_line = kept == vouched;
+  // Before the epoch is settled, another primary may come that has more.
+  if (kept != vouched && (message.flags & kFlagSettled) != 0 && !known_->names(self_)) {
+    facts_.parted_behind = kept;
+  }
+}
+
+// No primary speaks to a copy that was replaced while it was away. Members change only in a settled
+// epoch, so what the appointment says is lost is lost for good.
+void Appointed::compare_as_outsider() {
+  const model::Configuration& members = known_->members;
+  const bool is_member = find_member(members.voters, self_) != nullptr ||
+                         find_member(members.learners, self_) != nullptr;
+  // The appointment may be older than this copy: then its ends say nothing about this log.
+  const bool is_covered = log_.term_at(log_.last()) < known_->ends_of;
+  if (!answers_ahead() || is_member || !is_covered || following_.is_in_line || installing_) {
+    return;
+  }
+  const model::LogIndex vouched = vouched_for();
+  if (const model::LogIndex kept = kept_by_primary(vouched); vouched > stable_ && kept != vouched) {
+    facts_.parted_behind = kept;
+  }
+}
+
+// The last entry that was applied here, or may have been answered by this node before a restart.
+model::LogIndex Appointed::vouched_for() const {
+  const model::LogIndex own = log_.last_at_most(log_.last(), hard_.second_term);
+  const bool has_led = !hard_.second_term.is_none() && log_.term_at(own) == hard_.second_term;
+  return has_led ? std::max(commit_, own) : commit_;
+}
+
+// The last entry up to `upto` that the primary has as well; before the log when none is known.
+model::LogIndex Appointed::kept_by_primary(model::LogIndex upto) const {
+  model::LogIndex at = upto;
+  for (; !at.is_none() && at >= log_.base(); at = log_.last_at_most(at, log_.term_at(at).prev())) {
+    const auto end = std::ranges::find(known_->ends, log_.term_at(at), &model::EpochEnd::epoch);
+    if (end != known_->ends.end()) {
+      return std::min(at, end->last);
+    }
+  }
+  return at;
+}
+
+void Appointed::on_append(const Message& message) {
+  if (installing_ || !following_.is_in_line || facts_.parted_behind) {
+    return;  // the primary will ask again
+  }
+  // Up to the commit index the logs are equal: only what lies behind matters.
+  if (message.index > commit_ && log_.term_at(message.index) != message.log_term) {
+    reject_append(message);
+    return;
+  }
+  if (!store_entries(message)) {
+    out_->message_refused = true;
+    return;
+  }
+  const model::LogIndex last = message.index + message.entries.size();
+  following_.matched = std::max({following_.matched, last, commit_});
+  commit_to(std::min(message.commit, last));
+  if ((message.flags & kFlagChain) != 0) {
+    pass_on(message);
+  }
+  following_.ack_owed = true;
+  if (durable() >= following_.matched) {
+    acknowledge();
+  }
+}
+
+// From the first difference on, the primary's entries replace ours. False: they cannot.
+bool Appointed::store_entries(const Message& message) {
+  const auto first = std::ranges::find_if(message.entries, [this](const EntryMeta& entry) {
+    return entry.index > commit_ && log_.term_at(entry.index) != entry.term;
+  });
+  if (first == message.entries.end()) {
+    return true;
+  }
+  if (first->index > log_.last().next() || first->index <= following_.matched ||
+      first->term < log_.term_at(first->index.prev())) {
+    return false;
+  }
+  durability_.writes.open(out_->append);
+  if (first->index <= log_.last()) {
+    out_->append.truncate_from = first->index;
+    durability_.log.truncate(first->index);
+    log_.truncate_from(first->index);
+  }
+  for (auto entry = first; entry != message.entries.end(); ++entry) {
+    log_.append(*entry);
+    out_->append.entries.push_back(*entry);
+  }
+  return true;
+}
+
+// Names the last place where the logs can agree, skipping whole epochs.
+void Appointed::reject_append(const Message& message) {
+  Message& answer = compose(following_.primary, MessageKind::append_ack);
+  answer.reject = true;
+  answer.index = message.index;
+  answer.hint_index = std::max(log_.last_at_most(message.index.prev(), message.log_term), commit_);
+  answer.hint_term = log_.term_at(answer.hint_index);
+}
+
+// By any other appointment than the head's a link might be left out; the head makes up for it.
+void Appointed::pass_on(const Message& message) {
+  if (known_ == nullptr || known_->serial != message.context || !known_->has_backup(self_)) {
+    return;
+  }
+  const auto next = std::next(std::ranges::find(known_->backups, self_));
+  if (next == known_->backups.end()) {
+    following_.passed = std::max(following_.passed, message.index + message.entries.size());
+    commit_to(std::min(following_.passed, durable()));
+    return;
+  }
+  if (message.index < log_.base()) {
+    return;
+  }
+  const bool waits = !planted(base::PlantedBug::appointed_passed_on_before_durable);
+  Message& passed =
+      compose(*next, MessageKind::append, waits ? durability_.writes.issued() : AppendToken{});
+  passed.flags = message.flags;
+  passed.context = message.context;
+  passed.index = message.index;
+  passed.log_term = message.log_term;
+  passed.commit = message.commit;
+  passed.entries = message.entries;
+}
+
+// Cumulative: one answer for everything that is durable now.
+void Appointed::acknowledge() {
+  Message& answer = compose(following_.primary, MessageKind::append_ack);
+  answer.index = std::min(following_.matched, durable());
+  answer.hint_index = following_.matched;
+  following_.ack_owed = answer.index < following_.matched;
+}
+
+// Requires an entry that is stable, and equal to the primary's.
+void Appointed::commit_to(model::LogIndex index) {
+  stable_ = std::max(stable_, index);
+  commit_ = std::max(commit_, index);
+}
+
+void Appointed::on_heartbeat(const Message& message) {
+  // A primary names only what was acknowledged to it as durable, and cuts none of that.
+  if (message.hint_index > log_.last() && !installing_) {
+    facts_.log_lost = true;
+    following_ = {};
+    out_->log_lost = LogLost{message.from, message.hint_index, log_.last()};
+    return;
+  }
+  // The promise runs from the receipt on this clock; the primary counts from its sending.
+  watch_.promised_until = std::max(watch_.promised_until, now_ + settings_.lease);
+  Message& answer = compose(message.from, MessageKind::heartbeat_ack);
+  answer.context = message.context;
+  answer.stamp = message.stamp;
+  answer.index = std::min(following_.matched, durable());
+  answer.hint_index = following_.matched;
+  answer.log_term = model::Term(known_ == nullptr ? 0 : known_->serial);
+  answer.commit = model::LogIndex(std::min(lease_stamp_value(now_), kOrdinalMax));
+  answer.flags =
+      static_cast<std::uint8_t>((disk_.full ? kFlagDiskFull : 0) | (disk_.unfit ? kFlagUnfit : 0));
+  if (!installing_) {
+    commit_to(std::min(message.commit, following_.matched));
+  }
+  take_lease(message);
+}
+
+void Appointed::on(const SnapshotReceived& event) {
+  const SnapshotMeta& meta = event.meta;
+  // It comes behind heartbeats of its sender, or is sent again.
+  const bool is_expected = event.leader_term == hard_.term && event.from == following_.primary &&
+                           following_.is_in_line && !facts_.parted_behind && !installing_;
+  if (!is_well_formed(event)) {
+    out_->message_refused = true;
+  } else if (is_expected && meta.index > std::max(commit_, following_.matched) &&
+             log_.term_at(meta.index) != meta.term) {
+    installing_ = meta;
+    out_->install_snapshot = meta;
+    return;
+  }
+  out_->discard_snapshot = true;
+}
+
+// What the snapshot holds may not be stable yet, nor of the primary that there is by now.
+void Appointed::on(const SnapshotInstalled& event) {
+  const SnapshotMeta& meta = event.meta;
+  installing_.reset();
+  OSTRAKA_ASSERT(meta.index > commit_, "a snapshot replaced what is committed here");
+  log_.reset(meta);
+  durability_.log.restart_at(meta.index);
+  commit_ = meta.index;
+  facts_.told.apply_upto = std::max(facts_.told.apply_upto, meta.index);
+  if (following_.is_in_line) {
+    following_.matched = meta.index;
+    acknowledge();
+  }
+  watch();
+}
+
+}  // namespace ostraka::protocol::appointed

@@ -1,0 +1,250 @@
+// How a node comes to lead and ceases to: news of the directory, takeover, transfer.
+#include "base/planted_bug.h"
+#include "protocol/primary_backup/primary_backup.h"
+#include "protocol/core/membership.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::protocol::appointed {
+namespace {
+
+// In heartbeats: a request is repeated so often, and backups ask so far apart.
+constexpr std::int64_t kAskAgainHeartbeats = 2;
+// In election time-outs. Two nodes that reach the directory and not each other, and of which
+// neither may go, would else depose each other as fast as they can.
+constexpr std::int64_t kDeposedTimeouts = 6;
+
+model::Appointment next_epoch_of(const model::Appointment& now, model::NodeId primary) {
+  model::Appointment next = now;
+  ++next.serial;
+  next.epoch = now.epoch.next();
+  next.primary = primary;
+  next.is_handed_over = false;
+  std::ranges::replace(next.backups, primary, now.primary);
+  return next;
+}
+
+}  // namespace
+
+void Appointed::on(const AppointmentKnown& event) {
+  const std::shared_ptr<const model::Appointment>& news = event.appointment;
+  if (facts_.log_lost || (known_ != nullptr && news->serial <= known_->serial)) {
+    return;
+  }
+  const bool has_handed_over = asked_ != nullptr && asked_->primary != self_ && *asked_ == *news;
+  if (known_ == nullptr) {
+    watch_.heard = now_;  // its peers may not have been able to reach it before
+  }
+  if (known_ == nullptr || known_->members != news->members) {
+    out_->configuration = {news, &news->members};
+  }
+  known_ = news;
+  asked_.reset();
+  deciders_.voters.clear();
+  std::ranges::copy_if(known_->members.voters, std::back_inserter(deciders_.voters),
+                       [this](const model::Member& voter) { return known_->names(voter.id); });
+  if (known_->epoch > hard_.term && known_->primary != self_) {
+    enter_epoch(known_->epoch);
+  } else if (known_->epoch > hard_.term) {
+    stop_leading();
+  }
+  if (has_handed_over) {
+    compose(known_->primary, MessageKind::look);
+  }
+  if (!leads_) {
+    compare_as_outsider();
+    watch();
+    return;
+  }
+  take_peers();
+  settle_change();
+  send_heartbeats();
+  reconsider();
+  go_on();
+}
+
+// What is no change only reads the directory.
+void Appointed::on_look() { out_->appointment = known_; }
+
+void Appointed::on(const Campaign&) {
+  if (may_take_over() && now_ >= free_at()) {
+    ask_to_take_over();
+  }
+}
+
+void Appointed::on(const StepDown&) {
+  if (leads_) {
+    stop_leading();
+    asked_.reset();
+    watch_.heard = now_ + settings_.election_timeout_max * 2;  // the backups come first
+    watch();
+  }
+}
+
+void Appointed::on_watch_timer() {
+  watch_.timer.fired();
+  const base::Duration again = settings_.heartbeat_interval * kAskAgainHeartbeats;
+  // The process did not run: what the primary has sent meanwhile is read first.
+  if (now_ - again > std::exchange(watch_.due, base::Instant::never())) {
+    watch_at(now_ + again);
+    return;
+  }
+  watch();
+}
+
+void Appointed::watch_at(base::Instant due) {
+  watch_.due = std::min(watch_.due, due);
+  watch_.timer.arm(due, *out_);
+}
+
+// Does what is due for a node that does not lead, and sees to it that it is called again.
+void Appointed::watch() {
+  if (leads_) {
+    return;
+  }
+  transfer_.expire(now_, leader(), *out_);
+  watch_at(transfer_.deadline());
+  const base::Instant again = now_ + settings_.heartbeat_interval * kAskAgainHeartbeats;
+  if (is_called()) {
+    if (known_->is_handed_over || now_ >= free_at()) {
+      begin_leading();
+    } else {
+      watch_at(free_at());
+    }
+  } else if (asked_ != nullptr) {
+    out_->appointment = asked_;
+    watch_at(again);
+  } else if (may_take_over() && now_ < takeover_at()) {
+    watch_at(takeover_at());
+  } else if (may_take_over()) {
+    ask_to_take_over();
+    watch_at(again);
+  }
+}
+
+bool Appointed::has_copy() const {
+  const bool is_begun =
+      !log_.last().is_none() || !log_.configuration().configuration->voters.empty();
+  return is_begun && !installing_ && !facts_.log_lost && !facts_.parted_behind;
+}
+
+// Whoever asked for it, and in whichever life: an epoch that is not on the disk was never begun.
+bool Appointed::is_called() const {
+  return known_ != nullptr && known_->primary == self_ && known_->epoch > hard_.term && has_copy();
+}
+
+bool Appointed::may_take_over() const {
+  if (leads_ || known_ == nullptr || known_->epoch != hard_.term || !has_copy()) {
+    return false;
+  }
+  return known_->names(self_) ||
+         (planted(base::PlantedBug::appointed_anybody_takes_over) && role() == Role::follower);
+}
+
+// No lease stands on this node's promise from then on.
+base::Instant Appointed::free_at() const {
+  return planted(base::PlantedBug::appointed_leads_within_promise) ? base::Instant()
+                                                                   : watch_.promised_until;
+}
+
+base::Instant Appointed::takeover_at() const {
+  base::Instant at = watch_.heard;
+  if (known_->primary != self_) {
+    const auto rank = std::ranges::find(known_->backups, self_) - known_->backups.begin();
+    at = std::max(free_at(), watch_.is_unreachable ? at : at + settings_.election_timeout_min) +
+         settings_.heartbeat_interval * (kAskAgainHeartbeats * rank);
+  }
+  if (disk_.full || disk_.unfit) {
+    at = at + settings_.election_timeout_max;
+  }
+  if (watch_.was_deposed) {
+    at = at + settings_.election_timeout_max * kDeposedTimeouts;
+  }
+  return at;
+}
+
+// Nothing is remembered of the request: whenever it is recorded, this node may lead.
+void Appointed::ask_to_take_over() {
+  model::Appointment next = next_epoch_of(*known_, self_);
+  // Where a backup may go as soon as it is silent, this saves a second change.
+  if (is_chain() || answers_ahead()) {
+    std::erase(next.backups, known_->primary);
+  }
+  watch_.suspect = known_->primary;
+  out_->appointment = std::make_shared<const model::Appointment>(std::move(next));
+}
+
+void Appointed::begin_leading() {
+  const base::Instant suspect_heard = watch_.heard;
+  if (answers_ahead()) {
+    hard_.second_term = known_->epoch;
+  }
+  enter_epoch(known_->epoch);
+  leads_ = true;
+  leading_.since = now_;
+  leading_.first_of_epoch = log_.last().next();
+  // What was applied ahead in an earlier epoch is counted from the start of the log.
+  stable_ = answers_ahead() ? stable_ : commit_;
+  for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= log_.last(); i = i.next()) {
+    leading_.unstable_bytes += log_.bytes_at(i) + kEntryOverheadBytes;
+  }
+  take_peers();
+  if (Peer* suspect = find(std::exchange(watch_.suspect, {}));
+      suspect != nullptr && !known_->is_handed_over) {
+    suspect->heard = std::min(suspect_heard, now_);
+    suspect->is_unreachable = true;
+  }
+  transfer_.settle(self_, hard_.term, *out_);
+  send_heartbeats();
+  append_own(EntryKind::noop, 0);
+  reconsider();
+  out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
+}
+
+void Appointed::stop_leading() {
+  if (std::exchange(leads_, false)) {
+    end_reads(base::Instant::never(), base::ErrorCode::no_leader);
+    if (leading_.change) {
+      fail(leading_.change->id, base::ErrorCode::unknown_outcome);
+    }
+    out_->timers.push_back({kHeartbeatTimer, base::Instant::never()});
+  }
+  leading_ = {};
+}
+
+void Appointed::on(const TransferLeadership& event) {
+  const bool begins =
+      transfer_.begin(event,
+                      {.leads = leads_,
+                       .leader = leader(),
+                       .term = hard_.term,
+                       .is_voter = find_member(configuration().voters, event.to) != nullptr,
+                       .is_changing = asked_ != nullptr || leading_.change.has_value(),
+                       .deadline = now_ + settings_.election_timeout_max},
+                      *out_);
+  if (begins) {
+    go_on();
+  }
+}
+
+// The heir has the whole log: this node gives up for good, and only then names it.
+void Appointed::advance_transfer() {
+  const Peer* heir = find(transfer_.to());
+  if (heir == nullptr || transfer_.is_told() || asked_ != nullptr ||
+      heir->log.match != log_.last() || is_failing(*heir)) {
+    return;
+  }
+  model::Appointment next = next_epoch_of(*known_, heir->id);
+  next.is_handed_over = true;
+  if (!next.has_backup(self_) && next.backups.size() < next.backups_wanted()) {
+    next.backups.insert(next.backups.begin(), self_);
+  }
+  transfer_.tell(leading_.round, *out_);
+  stop_leading();
+  asked_ = std::make_shared<const model::Appointment>(std::move(next));
+  watch();
+}
+
+}  // namespace ostraka::protocol::appointed

@@ -1,0 +1,195 @@
+// How entries get to the others: along the chain, or to each by itself. What is sent ahead, asked
+// about and sent again is as under Raft (protocol/raft/README.md, "Slow is not lost").
+#include "protocol/primary_backup/primary_backup.h"
+
+#include <algorithm>
+
+namespace ostraka::protocol::appointed {
+namespace {
+
+// In election time-outs: so long the head sends to each link by itself after one missed something.
+// A broken connection between two links then costs a pause now and then, not one for each write.
+constexpr std::int64_t kDirectTimeouts = 12;
+
+}  // namespace
+
+// What a peer tells of its log: `match` durable, `received` in memory at least.
+void Appointed::note_match(Peer& peer, model::LogIndex match, model::LogIndex received) {
+  Progress& log = peer.log;
+  received = std::max(match, received);
+  if (received.is_none()) {
+    return;
+  }
+  // Counted, it would commit entries that are yet to come.
+  if (received > log_.last()) {
+    out_->message_refused = true;
+    return;
+  }
+  if (match > log.match) {
+    peer.stored_at = now_;
+  }
+  log.on_acknowledged(match, received, now_, settings_);
+  if (log.flow == Flow::snapshot && log.received >= log_.base()) {
+    log.begin_replicate(now_, settings_);
+  }
+  log.next = std::max(log.next, log.received.next());
+}
+
+// A message without entries, behind all that was sent: its answer says what did not arrive.
+void Appointed::ask_what_it_has(Peer& peer) {
+  Progress& log = peer.log;
+  if (peer.counts && log.flow == Flow::replicate) {
+    leading_.direct_until = now_ + settings_.election_timeout_max * kDirectTimeouts;
+  }
+  log.on_asked(leading_.round, now_, settings_);
+  if (log.probe_last < log_.base()) {
+    want_snapshot(peer);
+  } else {
+    compose_append(peer.id, log.next).behind_entries = true;
+  }
+}
+
+void Appointed::backtrack(Peer& peer, const Message& message) {
+  Progress& log = peer.log;
+  if (log.is_stale_rejection(message.index) || log.flow == Flow::snapshot ||
+      message.index.is_none()) {
+    return;
+  }
+  const model::LogIndex hint = std::min(message.hint_index, message.index.prev());
+  log.begin_probe(log_.last_at_most(hint, message.hint_term).next(), now_);
+}
+
+void Appointed::want_snapshot(Peer& peer) {
+  Progress& log = peer.log;
+  if (now_ - peer.heard > settings_.election_timeout_max) {
+    log.begin_probe(log.next, now_);
+    // Not there: the answer to a later heartbeat brings us back here.
+    log.pause_probe(leading_.round);
+    return;
+  }
+  log.begin_snapshot();
+  out_->send_snapshot.push_back({peer.id, log_.base().prev()});
+}
+
+void Appointed::on(const SnapshotSent& event) {
+  Peer* peer = find(event.to);
+  if (peer == nullptr || peer->log.flow != Flow::snapshot) {
+    return;
+  }
+  Progress& log = peer->log;
+  if (event.ok) {
+    log.begin_probe(std::min(event.index, log_.last()).next(), now_);
+    send_directly(*peer);
+  } else {
+    log.begin_probe(log.match.next(), now_);
+    log.pause_probe(leading_.round);  // not at once again: after the next heartbeat
+  }
+}
+
+void Appointed::send_entries() {
+  const bool is_whole = is_chain_whole();
+  if (is_whole) {
+    send_along_chain();
+  }
+  for (Peer& peer : leading_.peers) {
+    if (!is_whole || !peer.counts) {
+      send_directly(peer);
+    }
+  }
+}
+
+// The chain holds all that commits wait for, every link knows its place, and all have been sent the
+// same.
+bool Appointed::is_chain_whole() const {
+  if (known_->tail().is_none() || asked_ != nullptr || transfer_.is_under_way() ||
+      now_ < leading_.direct_until) {
+    return false;
+  }
+  const Peer* tail = find(known_->tail());
+  return tail != nullptr && tail->log.next > log_.base() &&
+         std::ranges::all_of(leading_.peers, [&](const Peer& peer) {
+           return peer.counts ? peer.log.flow == Flow::replicate && peer.serial == known_->serial &&
+                                    peer.log.next == tail->log.next
+                              : !peer.joining_since;
+         });
+}
+
+// Only what is durable here: the tail will commit it.
+void Appointed::send_along_chain() {
+  const Progress& first = find(known_->backups.front())->log;
+  const auto is_full = [this](const Peer& peer) {
+    return peer.counts && peer.log.in_flight.is_full(settings_);
+  };
+  while (first.next <= durable() && std::ranges::none_of(leading_.peers, is_full)) {
+    Message& message = compose_append(known_->backups.front(), first.next);
+    message.flags |= kFlagChain;
+    message.context = known_->serial;
+    Log::Batch batch = log_.copy_to(message, first.next, settings_.max_message_bytes);
+    for (; batch.last > durable(); batch.last = batch.last.prev()) {
+      batch.bytes -= message.entries.back().payload_bytes;
+      message.entries.pop_back();
+    }
+    leading_.released = std::max(leading_.released, batch.last);
+    for (Peer& peer : leading_.peers) {
+      if (peer.counts) {
+        note_sent(peer.log, message, batch);
+      }
+    }
+  }
+}
+
+// Who holds up no answer gets entries in larger pieces.
+bool Appointed::may_wait(const Peer& peer) {
+  const bool is_awaited = (peer.counts || peer.joining_since) &&
+                          (!answers_ahead() || !is_settled() || !leading_.guarded.empty());
+  // More: backups take less from a primary that shares their disk or cores, and a takeover loses
+  // more.
+  constexpr int kIntervalsAhead = 3;
+  const base::Instant due =
+      peer.log.sent_at + settings_.trailing_interval * (answers_ahead() ? kIntervalsAhead : 1);
+  if (is_awaited || now_ >= due || transfer_.is_under_way()) {
+    return false;
+  }
+  leading_.trailing.arm(due, *out_);
+  return true;
+}
+
+// Sends what the peer's window has room for.
+void Appointed::send_directly(Peer& peer) {
+  Progress& log = peer.log;
+  while (log.flow != Flow::snapshot) {
+    const bool waits =
+        log.flow == Flow::probe
+            ? log.probe_sent
+            : log.next > log_.last() || log.in_flight.is_full(settings_) || may_wait(peer);
+    if (waits) {
+      return;
+    }
+    // Without the entry before it the peer could not see that its log leads up to this one.
+    if (log.next <= log_.base()) {
+      want_snapshot(peer);
+      return;
+    }
+    Message& message = compose_append(peer.id, log.next);
+    note_sent(log, message, log_.copy_to(message, log.next, settings_.max_message_bytes));
+  }
+}
+
+Message& Appointed::compose_append(model::NodeId to, model::LogIndex next) {
+  Message& message = compose(to, MessageKind::append);
+  message.index = next.prev();
+  message.log_term = log_.term_at(next.prev());
+  message.commit = stable_;
+  message.flags = epoch_flags();
+  return message;
+}
+
+void Appointed::note_sent(Progress& log, const Message& message, const Log::Batch& batch) {
+  facts_.resent_bytes += log.resent_bytes(message);
+  if (log.flow == Flow::probe) {
+    log.pause_probe(leading_.round);
+  }
+  log.on_sent(batch.last, batch.bytes, now_, settings_);
+}
+
+}  // namespace ostraka::protocol::appointed

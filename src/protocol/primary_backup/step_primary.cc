@@ -1,0 +1,189 @@
+// The primary's log: proposals, heartbeats, what is stable and what is committed.
+#include "base/planted_bug.h"
+#include "protocol/primary_backup/primary_backup.h"
+
+#include <algorithm>
+
+namespace ostraka::protocol::appointed {
+
+std::optional<base::ErrorCode> Appointed::refusal_of(const Propose& event) const {
+  if (transfer_.is_under_way()) {
+    return base::ErrorCode::no_leader;  // the log stands still for the heir
+  }
+  if (event.payload_bytes > Log::kPayloadBytesMax) {
+    return base::ErrorCode::too_large;
+  }
+  // Somebody may have taken over, and then all that is answered here is lost.
+  const bool is_in_doubt = answers_ahead() && now_ - settings_.election_timeout_max >
+                                                  std::max(leading_.lease_until, leading_.since);
+  if (leading_.lacks_backups || is_in_doubt) {
+    return base::ErrorCode::no_quorum;
+  }
+  const std::uint64_t cost = std::uint64_t{event.payload_bytes} + kEntryOverheadBytes;
+  if (leading_.unstable_bytes != 0 &&
+      leading_.unstable_bytes + cost > settings_.max_uncommitted_bytes) {
+    return base::ErrorCode::busy;
+  }
+  return std::nullopt;
+}
+
+void Appointed::on(const Propose& event) {
+  if (!leads_) {
+    fail_as_no_primary(event.id);
+    return;
+  }
+  if (const std::optional<base::ErrorCode> refusal = refusal_of(event)) {
+    fail(event.id, *refusal);
+    return;
+  }
+  out_->proposed.push_back({event.id, log_.last().next(), hard_.term});
+  if (event.needs_backups && answers_ahead()) {
+    leading_.guarded.push_back(log_.last().next());
+  }
+  append_own(EntryKind::data, event.payload_bytes);
+}
+
+void Appointed::append_own(EntryKind kind, std::uint32_t payload_bytes) {
+  const EntryMeta entry{log_.last().next(), hard_.term, kind, payload_bytes};
+  durability_.writes.open(out_->append);
+  log_.append(entry);
+  out_->append.entries.push_back(entry);
+  leading_.unstable_bytes += std::uint64_t{payload_bytes} + kEntryOverheadBytes;
+  send_entries();
+}
+
+void Appointed::on_heartbeat_timer() {
+  out_->timers.push_back({kHeartbeatTimer, now_ + settings_.heartbeat_interval});
+  for (Peer& peer : leading_.peers) {
+    if (peer.log.match >= durable()) {
+      peer.stored_at = now_;
+    }
+    if (is_absent(peer)) {
+      peer.catch_up = CatchUpMark(stable_);  // an old mark would make commits wait for a backlog
+    } else {
+      peer.catch_up.advance(stable_, leading_.round + 1, peer.round);
+    }
+  }
+  transfer_.expire(now_, self_, *out_);
+  end_reads(now_, base::ErrorCode::no_quorum);
+  settle_change();
+  out_->appointment = asked_;
+  reconsider();
+  send_heartbeats();
+  go_on();
+}
+
+void Appointed::on_append_ack(const Message& message) {
+  Peer* peer = find(message.from);
+  if (peer == nullptr) {
+    return;
+  }
+  peer->heard = now_;
+  peer->is_unreachable = false;
+  if (message.reject) {
+    backtrack(*peer, message);
+  } else {
+    note_match(*peer, message.index, message.hint_index);
+    // An acknowledgement of what the probe carried, or asked about: the logs agree up to there.
+    if (peer->log.flow == Flow::probe && peer->log.received >= peer->log.probe_last) {
+      peer->log.begin_replicate(now_, settings_);
+    }
+  }
+  if (peer->joining_since || leading_.lacks_backups) {
+    reconsider();
+  }
+  go_on();
+}
+
+void Appointed::on_heartbeat_ack(const Message& message) {
+  Peer* peer = find(message.from);
+  if (peer == nullptr || message.context > leading_.round || message.stamp > now_) {
+    return;
+  }
+  peer->heard = now_;
+  peer->is_unreachable = false;
+  peer->lease_stamp = std::max(peer->lease_stamp, message.stamp);
+  update_lease();
+  Progress& log = peer->log;
+  if (message.context >= peer->round) {
+    peer->round = message.context;
+    peer->serial = message.log_term.value();
+    // The driver takes the stamp away when the two clocks run at different rates.
+    peer->told = {message.stamp == base::Instant() ? model::LogIndex{} : message.commit,
+                  leading_.round};
+    peer->unfit = (message.flags & kFlagUnfit) != 0;
+    peer->full_since = (message.flags & kFlagDiskFull) != 0
+                           ? std::optional(peer->full_since.value_or(now_))
+                           : std::nullopt;
+    // It restarted within the epoch: what it had in memory only is gone, and it compares anew.
+    if (message.hint_index.is_none() && !log.received.is_none() && log.flow == Flow::replicate) {
+      log.received = log.match;
+      log.begin_probe(log.match.next(), now_);
+    }
+  }
+  note_match(*peer, message.index, message.hint_index);
+  if (log.is_overdue(message.context, now_)) {
+    ask_what_it_has(*peer);
+  }
+  if (peer->joining_since || leading_.lacks_backups) {
+    reconsider();
+  }
+  go_on();
+}
+
+std::uint8_t Appointed::epoch_flags() const {
+  return static_cast<std::uint8_t>((answers_ahead() ? kFlagAhead : 0) |
+                                   (is_settled() ? kFlagSettled : 0));
+}
+
+void Appointed::send_heartbeats() {
+  ++leading_.round;
+  for (Peer& peer : leading_.peers) {
+    Message& message = compose(peer.id, MessageKind::heartbeat);
+    message.context = leading_.round;
+    message.commit = std::min(stable_, peer.log.match);
+    message.hint_index = peer.log.match;
+    message.stamp = now_;
+    message.flags = epoch_flags();
+    grant_lease(peer, message);
+  }
+}
+
+void Appointed::advance_commit() {
+  model::LogIndex held = durable();
+  for (const Peer& peer : leading_.peers) {
+    if (peer.counts || peer.joining_since) {
+      held = std::min(held, peer.log.match);
+    }
+  }
+  const bool has_backups = !has_mode(model::BackupMode::protection) ||
+                           known_->backups.size() >= known_->backups_wanted();
+  // What is stable may be trimmed, and then later primaries go by the ends that are recorded.
+  const bool has_ends = !answers_ahead() || known_->ends_of == hard_.term;
+  if (held > stable_ && held >= leading_.first_of_epoch && has_backups && has_ends) {
+    for (model::LogIndex i = std::max(stable_, log_.base()).next(); i <= held; i = i.next()) {
+      leading_.unstable_bytes -= log_.bytes_at(i) + kEntryOverheadBytes;
+    }
+    stable_ = held;
+    commit_ = std::max(commit_, held);
+  }
+  if (!answers_ahead() || !is_settled()) {
+    return;
+  }
+  Ring<model::LogIndex>& guarded = leading_.guarded;
+  while (!guarded.empty() && guarded.front() <= stable_) {
+    guarded.pop_front();
+  }
+  const bool passes = guarded.empty() || planted(base::PlantedBug::appointed_steps_ahead);
+  commit_ = std::max(commit_, passes ? durable() : std::min(durable(), guarded.front().prev()));
+}
+
+// All that may follow from news. Last in a step: the node may not lead afterwards.
+void Appointed::go_on() {
+  advance_commit();
+  send_entries();
+  advance_reads();
+  advance_transfer();
+}
+
+}  // namespace ostraka::protocol::appointed

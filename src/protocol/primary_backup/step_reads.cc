@@ -1,0 +1,113 @@
+// Linearizable reads: the primary's lease, rounds without one, and the lease of a chain's tail.
+#include "protocol/primary_backup/primary_backup.h"
+#include "protocol/core/reads/lease.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::protocol::appointed {
+
+void Appointed::update_lease() {
+  std::uint64_t stamp = kOwnLeaseStamp;
+  for (const Peer& peer : leading_.peers) {
+    if (peer.counts) {
+      stamp = std::min(stamp, lease_stamp_value(peer.lease_stamp));
+    }
+  }
+  leading_.lease_until = lease_end(stamp, lease_of_leader(settings_));
+}
+
+// A new primary does not know what is committed before its own first entry is.
+bool Appointed::has_lease(base::Instant now) const {
+  return leads_ && is_settled() && now < leading_.lease_until;
+}
+
+bool Appointed::lease_covers(base::Instant now) const {
+  return has_lease(now) && commit_ >= leading_.released;
+}
+
+// Nobody has committed what is not on this disk.
+bool Appointed::tail_lease_covers(base::Instant now) const {
+  return now < following_.reads_until && commit_ >= durable() && !installing_;
+}
+
+std::uint64_t Appointed::confirmed_round() const {
+  std::uint64_t confirmed = leading_.round;
+  for (const Peer& peer : leading_.peers) {
+    confirmed = peer.counts ? std::min(confirmed, peer.round) : confirmed;
+  }
+  return confirmed;
+}
+
+// From a time of the tail since which all backups have promised: the lease ends before any of them
+// leads, whatever this node's clock does.
+void Appointed::grant_lease(Peer& peer, Message& heartbeat) {
+  if (peer.id != known_->tail() || confirmed_round() <= peer.to_grant.round) {
+    return;
+  }
+  const model::LogIndex from = std::exchange(peer.to_grant, peer.told).time;
+  // Not to a tail that may have to go: that would wait for the end of the grant.
+  if (from.is_none() || !has_lease(now_) || asked_ != nullptr || leading_.change ||
+      is_failing(peer)) {
+    return;
+  }
+  heartbeat.flags |= kFlagGrant;
+  heartbeat.index = from;
+  peer.reads_until = now_ + settings_.lease;
+  // Also when it leads again in a later epoch, which may be without this tail.
+  watch_.promised_until = std::max(watch_.promised_until, peer.reads_until);
+}
+
+void Appointed::take_lease(const Message& heartbeat) {
+  const auto told =
+      base::Instant::from_nanoseconds(static_cast<std::int64_t>(heartbeat.index.value()));
+  if ((heartbeat.flags & kFlagGrant) != 0 && told >= watch_.started && told <= now_) {
+    following_.reads_until = std::max(following_.reads_until, told + lease_of_leader(settings_));
+  }
+}
+
+void Appointed::on(const ReadBarrier& event) {
+  if (!leads_) {
+    fail_as_no_primary(event.id);
+    return;
+  }
+  const PendingRead read{.id = event.id,
+                         .index = std::max(commit_, leading_.released),
+                         .deadline = read_deadline(now_, settings_)};
+  if (leading_.reads_behind.size() >= kPendingReadsMax || !leading_.reads.add(read)) {
+    fail(event.id, base::ErrorCode::busy);
+    return;
+  }
+  advance_reads();
+}
+
+// Answers what the backups have confirmed since it was asked, then starts one round for the rest.
+void Appointed::advance_reads() {
+  PendingReads& pending = leading_.reads;
+  Ring<PendingRead>& behind = leading_.reads_behind;
+  if (!pending.empty() && is_settled()) {
+    const std::uint64_t confirmed = confirmed_round();
+    while (const auto read = pending.take_ready(has_lease(now_), confirmed)) {
+      behind.push_back(*read);
+    }
+    if (pending.wants_round()) {
+      send_heartbeats();
+      pending.begin_round(leading_.round, std::max(commit_, leading_.released));
+    }
+  }
+  for (; !behind.empty() && behind.front().index <= commit_; behind.pop_front()) {
+    out_->reads.push_back({behind.front().id, commit_});
+  }
+}
+
+void Appointed::end_reads(base::Instant due_by, base::ErrorCode code) {
+  Ring<PendingRead>& behind = leading_.reads_behind;
+  for (; !behind.empty() && behind.front().deadline <= due_by; behind.pop_front()) {
+    fail(behind.front().id, code);
+  }
+  while (const auto read = leading_.reads.take_expired(due_by)) {
+    fail(read->id, code);
+  }
+}
+
+}  // namespace ostraka::protocol::appointed

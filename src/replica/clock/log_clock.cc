@@ -1,0 +1,118 @@
+#include "replica/clock/log_clock.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace ostraka::replica {
+namespace {
+
+constexpr std::int64_t kNanosecondsPerMillisecond = 1'000'000;
+
+base::WallTime plus(base::WallTime time, base::Duration duration) {
+  return base::WallTime::from_milliseconds(time.as_milliseconds() + duration.as_milliseconds());
+}
+
+base::WallTime minus(base::WallTime time, base::Duration duration) {
+  return plus(time, base::Duration() - duration);
+}
+
+}  // namespace
+
+void LogClock::recover(base::WallTime log_time, base::Instant now) {
+  last_ = std::max(last_, log_time);
+  run_from(last_, now);
+}
+
+void LogClock::observe(base::WallTime log_time, base::Instant now) {
+  if (!is_news(log_time)) {
+    return;  // anchored at one's own entries the bound would creep
+  }
+  last_ = log_time;
+  if (log_time.as_milliseconds() * kNanosecondsPerMillisecond > running(now)) {
+    run_from(log_time, now);
+  }
+  anchored_ = true;
+  anchor_ = by_itself(now);
+  anchored_at_ = now;
+}
+
+void LogClock::confirm(const WallRange& majority, base::Instant now) {
+  // The quorum's word replaces the projection in both directions: monotonic clocks drift. One of a
+  // former leader's entries may be ahead of all clocks by `step_max_`: while answers are missing, a
+  // leader whose clock is ahead would go as far beyond it once more, and keys would expire early.
+  const base::WallTime seen = confirmed_ ? projected(now) : minus(projected(now), step_max_);
+  anchor_ = anchored_ ? std::clamp(seen, majority.from, majority.to) : majority.from;
+  anchored_ = true;
+  confirmed_ = true;
+  anchored_at_ = now;
+}
+
+base::WallTime LogClock::next(const ClockSample& sample) {
+  if (planted(base::PlantedBug::replica_log_time_waits) && anchored_) {
+    last_ = std::max(last_, std::min(sample.wall, plus(projected(sample.now), step_max_)));
+    return last_;
+  }
+  if (anchored_) {
+    const base::WallTime clocks = followed(sample);
+    if (clocks.as_milliseconds() * kNanosecondsPerMillisecond >= running(sample.now)) {
+      run_from(clocks, sample.now);
+    }
+  }
+  last_ = std::max(last_, by_itself(sample.now));
+  return last_;
+}
+
+base::WallTime LogClock::estimate(const ClockSample& sample) const {
+  return std::max({last_, by_itself(sample.now), anchored_ ? followed(sample) : sample.wall});
+}
+
+base::Duration LogClock::ahead_of_wall(const ClockSample& sample) const {
+  return base::Duration::milliseconds(estimate(sample).as_milliseconds() -
+                                      sample.wall.as_milliseconds());
+}
+
+bool LogClock::wants_quorum(const ClockSample& sample) const {
+  return !anchored_ || is_beyond(sample) ||
+         sample.wall < minus(projected(sample.now), step_max_ / 2);
+}
+
+base::WallTime LogClock::projected(base::Instant now) const {
+  return plus(anchor_, now - anchored_at_);
+}
+
+bool LogClock::is_beyond(const ClockSample& sample) const {
+  return sample.wall > plus(projected(sample.now), step_max_ / 2);
+}
+
+// A leader whose own clock alone is behind follows the others' from as far behind. Without their
+// word the anchor may be a log time that runs ahead of all clocks: it bounds nothing from below.
+base::WallTime LogClock::followed(const ClockSample& sample) const {
+  const base::WallTime anchor = projected(sample.now);
+  const base::WallTime from = confirmed_ ? minus(anchor, step_max_) : base::WallTime();
+  return std::clamp(sample.wall, from, std::max(from, plus(anchor, step_max_)));
+}
+
+std::int64_t LogClock::running(base::Instant now) const {
+  const std::int64_t passed = (now - run_at_).as_nanoseconds();
+  return run_from_ns_ + passed / 1000 * (1000 - kSlewPerMille);
+}
+
+base::WallTime LogClock::by_itself(base::Instant now) const {
+  return base::WallTime::from_milliseconds(running(now) / kNanosecondsPerMillisecond);
+}
+
+void LogClock::run_from(base::WallTime log_time, base::Instant now) {
+  run_from_ns_ = log_time.as_milliseconds() * kNanosecondsPerMillisecond;
+  run_at_ = now;
+}
+
+base::WallTime majority_time(std::span<base::WallTime> clocks) {
+  OSTRAKA_ASSERT(!clocks.empty(), "a majority of nothing");
+  std::sort(clocks.begin(), clocks.end(), std::greater<>());
+  return clocks[clocks.size() / 2];
+}
+
+}  // namespace ostraka::replica

@@ -1,0 +1,41 @@
+#include "replica/clock/node_clocks.h"
+
+namespace ostraka::replica {
+namespace {
+
+constexpr base::Duration kAskInterval = base::Duration::milliseconds(50);
+// Who is not asked for longer is not watched: what was measured before says nothing of the present.
+// The least that a replica asks is once a second.
+constexpr base::Duration kWatchedFor = base::Duration::seconds(3);
+
+}  // namespace
+
+bool NodeClocks::take_question(model::NodeId node, base::Instant now) {
+  const auto [at, is_first] = asked_at_.try_emplace(node, now);
+  if (!is_first && now - at->second < kAskInterval) {
+    return false;
+  }
+  static_cast<void>(find(node, now));  // what is too old is forgotten before this counts
+  at->second = now;
+  return true;
+}
+
+void NodeClocks::add(model::NodeId node, const protocol::clock::OffsetSample& sample,
+                     base::Instant now, std::int64_t allowed_per_mille) {
+  if (asked_at_.contains(node)) {  // an answer that nobody asked for says nothing
+    rates_[node].add(sample, now, allowed_per_mille);
+  }
+}
+
+const protocol::clock::RateEstimator* NodeClocks::find(model::NodeId node, base::Instant now) {
+  const auto rate = rates_.find(node);
+  if (rate == rates_.end()) {
+    return nullptr;
+  }
+  if (now - asked_at_.at(node) > kWatchedFor) {
+    rate->second = {};
+  }
+  return &rate->second;
+}
+
+}  // namespace ostraka::replica

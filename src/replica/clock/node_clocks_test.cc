@@ -1,0 +1,56 @@
+// What is known of other nodes' clocks holds only while they are watched.
+#include "replica/clock/node_clocks.h"
+
+#include <gtest/gtest.h>
+
+namespace ostraka::replica {
+namespace {
+
+using base::Duration;
+using protocol::clock::RateVerdict;
+
+constexpr model::NodeId kPeer{2};
+constexpr std::int64_t kAllowedPerMille = 10;
+
+class NodeClocksTest : public ::testing::Test {
+ protected:
+  // Asks, when it is time to, and hears a clock that runs as fast as this one.
+  void watch(Duration length) {
+    const base::Instant end = now + length;
+    for (; now < end; now = now + Duration::milliseconds(100)) {
+      if (clocks.take_question(kPeer, now)) {
+        const auto sample = protocol::clock::sample_of(
+            {.asked = now, .was_asked = now, .answers = now, .has_answer = now});
+        clocks.add(kPeer, *sample, now, kAllowedPerMille);
+      }
+    }
+  }
+  [[nodiscard]] RateVerdict verdict() { return clocks.find(kPeer, now)->verdict(); }
+
+  NodeClocks clocks;
+  base::Instant now = base::Instant() + Duration::seconds(100);
+};
+
+TEST_F(NodeClocksTest, AskOnceForAllShards) {
+  EXPECT_TRUE(clocks.take_question(kPeer, now));
+  EXPECT_FALSE(clocks.take_question(kPeer, now));
+  EXPECT_TRUE(clocks.take_question(model::NodeId(3), now));
+  EXPECT_TRUE(clocks.take_question(kPeer, now + Duration::milliseconds(50)));
+}
+
+// A shard that wakes after an hour may be the first to ask again: until it has been answered, the
+// promise of this voter must not extend its lease.
+TEST_F(NodeClocksTest, ForgetWhoWasNotAskedForLong) {
+  EXPECT_EQ(clocks.find(kPeer, now), nullptr);
+  watch(Duration::seconds(10));
+  EXPECT_EQ(verdict(), RateVerdict::within);
+  now = now + Duration::seconds(2);
+  EXPECT_EQ(verdict(), RateVerdict::within);
+  now = now + Duration::seconds(3600);
+  EXPECT_EQ(verdict(), RateVerdict::unknown);
+  watch(Duration::seconds(10));
+  EXPECT_EQ(verdict(), RateVerdict::within);
+}
+
+}  // namespace
+}  // namespace ostraka::replica

@@ -1,0 +1,277 @@
+#include "replica/driver/leader_maintenance.h"
+
+#include "base/planted_bug.h"
+#include "model/replication_descriptor.h"
+#include "replica/driver/timer_alignment.h"
+
+#include <algorithm>
+#include <limits>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// A replica with nothing to do looks around this seldom.
+constexpr base::Duration kIdleInterval = base::Duration::seconds(1);
+constexpr base::Duration kAskAgain = base::Duration::milliseconds(20);
+// A question is repeated, and answers to it count, for so long: peers may be further away than
+// kAskAgain, and an old answer tells an old time.
+constexpr base::Duration kQuestionAge = base::Duration::seconds(1);
+// An answer that is later than this is not waited for.
+constexpr base::Duration kLateAnswer = base::Duration::milliseconds(300);
+constexpr base::Duration kGarbageInterval = base::Duration::milliseconds(2);
+
+}  // namespace
+
+LeaderWork::LeaderWork(const Environment& environment)
+    : env_(environment), timer_(environment.executor.make_timer([this] { tick(); })) {}
+
+void LeaderWork::start() { arm(kIdleInterval); }
+
+// Only the home shard, of which each node has one, has turns of its own.
+void LeaderWork::arm(base::Duration from_now) {
+  const base::Instant now = env_.executor.now();
+  const base::Instant due = now + from_now;
+  timer_->arm(env_.options.sleep_after ? common_turn(now, due) : due);
+}
+
+void LeaderWork::stop() { timer_->disarm(); }
+
+void LeaderWork::resume() {
+  env_.peer_clocks.ask();
+  if (!env_.driver.leads()) {
+    start();
+  } else if (wants_clocks()) {
+    on_leadership();  // the log time may have to make a step: first of all, as after an election
+  } else {
+    arm(env_.options.expiry_interval);
+  }
+}
+
+void LeaderWork::on_leadership() {
+  expiry_proposed_at_ = {};
+  told_ready_ = false;
+  quorum_full_ = false;
+  asked_at_.reset();
+  env_.peer_clocks.ask();
+  env_.clock.begin_leadership();
+  if (wants_clocks()) {
+    ask_clocks();
+  }
+  tell_ready();
+  arm(told_ready_ ? env_.options.expiry_interval : kAskAgain);
+}
+
+void LeaderWork::tick() {
+  base::Duration next = env_.driver.leads() ? env_.options.expiry_interval : kIdleInterval;
+  if (env_.driver.leads()) {
+    if (!told_ready_) {
+      next = kAskAgain;
+    }
+    if (wants_clocks()) {
+      count_clocks();
+      ask_clocks();
+    }
+    tell_ready();  // also without answers: an entry that was applied since may have told the time
+    remove_expired();
+    count_space();
+  }
+  env_.peer_clocks.ask();
+  static_cast<void>(env_.driver.trusted_from(env_.driver.sample_clocks()));
+  env_.driver.trim_caches();
+  if (env_.driver.can_read() && env_.state_machine.collect_garbage(env_.options.garbage_keys_max)) {
+    next = kGarbageInterval;
+  }
+  arm(next);
+  if (next != kGarbageInterval) {
+    env_.driver.look_for_sleep();
+  }
+}
+
+void LeaderWork::remove_expired() {
+  // The removal proposed last must be applied first, else the same keys are found again.
+  if (!told_ready_ || !env_.driver.can_read() ||
+      env_.state_machine.applied() < expiry_proposed_at_) {
+    return;
+  }
+  const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
+  const std::string command =
+      env_.state_machine.expired_command(log_time, env_.options.expired_keys_max);
+  // Entries of clients move the log time too; without any, idle sessions would stay for ever.
+  const bool moves_time = command.empty();
+  if (moves_time && !env_.state_machine.has_expired_sessions(log_time)) {
+    return;
+  }
+  const codec::EntryType type =
+      moves_time ? codec::EntryType::advance_time : codec::EntryType::commands;
+  if (env_.intake.add_entry(type, model::SessionId{}, command).has_value()) {
+    expiry_proposed_at_ = env_.protocol.commit_index().next();
+  }
+}
+
+namespace {
+
+bool can_store(const protocol::PeerStatus& peer, model::LogIndex above) {
+  return peer.recently_active && !peer.disk_full && (above.is_none() || peer.match > above);
+}
+
+}  // namespace
+
+// A majority of these voters is there and has room.
+bool LeaderWork::has_space(const std::vector<model::Member>& voters,
+                           const protocol::ProtocolStatus& status, model::LogIndex above) const {
+  const auto count = std::ranges::count_if(voters, [&](const model::Member& member) {
+    const auto peer = std::ranges::find(status.peers, member.id, &protocol::PeerStatus::id);
+    return peer != status.peers.end() && can_store(*peer, above);
+  });
+  return static_cast<std::size_t>(count) >= voters.size() / 2 + 1;
+}
+
+void LeaderWork::count_space() {
+  const protocol::ProtocolStatus status = env_.protocol.status();
+  if (std::ranges::none_of(status.peers, &protocol::PeerStatus::disk_full)) {
+    quorum_full_ = false;
+    return;
+  }
+  const model::Configuration& now = env_.protocol.deciders();
+  quorum_full_ = !has_space(now.voters, status, {}) ||
+                 (now.is_joint() && !has_space(now.voters_outgoing, status, {}));
+}
+
+model::NodeId LeaderWork::heir(model::LogIndex above) const {
+  const protocol::ProtocolStatus status = env_.protocol.status();
+  const model::Configuration& now = env_.protocol.deciders();
+  model::NodeId best;
+  model::LogIndex best_match;
+  // An appointed heir needs no majority: it may go on without this node, or with another one.
+  if (model::descriptor_of(env_.shard).needs_majority && !has_space(now.voters, status, above)) {
+    return best;
+  }
+  for (const protocol::PeerStatus& peer : status.peers) {
+    const bool unfit = peer.unfit && !planted(base::PlantedBug::replica_hands_to_anybody);
+    if (!peer.learner && !unfit && peer.id != env_.self && can_store(peer, above) &&
+        (best.is_none() || peer.match > best_match)) {
+      best = peer.id;
+      best_match = peer.match;
+    }
+  }
+  return best;
+}
+
+// No other voter would outvote a wrong clock: the members of the cluster do. Those of the home
+// shard are its own.
+bool LeaderWork::leans_on_fence() const {
+  return env_.fence != nullptr && env_.shard != model::kHomeShard &&
+         env_.protocol.deciders().voters.size() == 1;
+}
+
+// A clock that has drifted out of bounds has taken the anchor along: it shows no step.
+bool LeaderWork::wants_clocks() const {
+  return env_.clock.wants_quorum(env_.driver.sample_clocks()) ||
+         (leans_on_fence() && env_.fence->wall_is_another());
+}
+
+void LeaderWork::ask_clocks() {
+  const base::Instant now = env_.executor.now();
+  if (!asked_at_ || now - *asked_at_ > kQuestionAge) {
+    ++clock_ticket_;
+    clocks_.clear();
+    asked_at_ = now;
+  }
+  ReadIndexRequest request;
+  request.kind = ReadIndexKind::clock;
+  request.ticket = clock_ticket_;
+  frame_.clear();
+  encode(request, frame_);
+  const model::Configuration& configuration = env_.protocol.deciders();
+  for (const std::vector<model::Member>* voters :
+       {&configuration.voters, &configuration.voters_outgoing}) {
+    for (const model::Member& member : *voters) {
+      if (member.id != env_.self) {
+        // Lost questions are asked again by the next tick.
+        static_cast<void>(env_.peers.send_read_index_request(env_.shard, member.id, frame_));
+      }
+    }
+  }
+  count_clocks();
+}
+
+void LeaderWork::on_clock_reply(model::NodeId from, const ReadIndexReply& reply) {
+  if (reply.ticket != clock_ticket_ || !env_.driver.leads()) {
+    return;
+  }
+  clocks_[from] = reply.wall;
+  count_clocks();
+}
+
+// Answers that are missing may say anything. A slow clock that answers first must not stand for the
+// majority: log time would begin behind and then step over deadlines counted from it. So while they
+// could still change much, they are waited for.
+void LeaderWork::count_clocks() {
+  const model::Configuration& configuration = env_.protocol.deciders();
+  const ClockSample sample = env_.driver.sample_clocks();
+  clocks_[env_.self] = sample.wall;
+  if (leans_on_fence()) {
+    clocks_[env_.self] = env_.fence->wall();
+    if (env_.fence->awaits_verdict()) {
+      return;
+    }
+  }
+  std::optional<WallRange> majority = majority_of(configuration.voters);
+  if (majority && configuration.is_joint()) {
+    const std::optional<WallRange> outgoing = majority_of(configuration.voters_outgoing);
+    majority = !outgoing ? std::nullopt
+                         : std::optional(WallRange{std::min(majority->from, outgoing->from),
+                                                   std::min(majority->to, outgoing->to)});
+  }
+  if (!majority) {
+    return;
+  }
+  const bool settled = majority->to.as_milliseconds() - majority->from.as_milliseconds() <=
+                       env_.options.log_time_step_max.as_milliseconds();
+  const bool waited = asked_at_ && sample.now - *asked_at_ >= kLateAnswer;
+  if (!settled && !waited && !has_everybody()) {
+    return;
+  }
+  // The answers are a little old: the anchor is rather behind than ahead.
+  env_.clock.confirm(*majority, sample.now);
+  asked_at_.reset();
+  tell_ready();
+}
+
+bool LeaderWork::has_everybody() const {
+  const model::Configuration& now = env_.protocol.deciders();
+  const auto known = [this](const model::Member& member) { return clocks_.contains(member.id); };
+  return std::ranges::all_of(now.voters, known) && std::ranges::all_of(now.voters_outgoing, known);
+}
+
+void LeaderWork::tell_ready() {
+  if (!told_ready_ && env_.clock.is_ready(env_.driver.sample_clocks())) {
+    told_ready_ = true;
+    env_.driver.on_clock_ready();
+  }
+}
+
+// The time that a majority of these voters' clocks has reached: `from` if those that have not
+// answered never start, `to` if they are ahead of all others. Nothing without a majority's answers.
+std::optional<WallRange> LeaderWork::majority_of(const std::vector<model::Member>& voters) {
+  if (voters.empty()) {
+    return std::nullopt;
+  }
+  std::size_t answered = 0;
+  const auto reached = [&](base::WallTime missing) {
+    sorted_.clear();
+    answered = 0;
+    for (const model::Member& member : voters) {
+      const auto found = clocks_.find(member.id);
+      sorted_.push_back(found == clocks_.end() ? missing : found->second);
+      answered += found == clocks_.end() ? 0U : 1U;
+    }
+    return majority_time(sorted_);
+  };
+  constexpr auto kEnd = base::WallTime::from_milliseconds(std::numeric_limits<std::int64_t>::max());
+  const WallRange range{.from = reached(base::WallTime()), .to = reached(kEnd)};
+  return answered < voters.size() / 2 + 1 ? std::nullopt : std::optional(range);
+}
+
+}  // namespace ostraka::replica

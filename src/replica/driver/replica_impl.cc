@@ -1,0 +1,516 @@
+#include "replica/driver/replica_impl.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/log/configuration.h"
+#include "model/replication_descriptor.h"
+#include "model/shard.h"
+#include "replica/initial_log.h"
+#include "replica/proposals/primary_backup_commands.h"
+#include "replica/quiescence/node_promises.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// Events that wait while the log is reset; beyond, messages are dropped.
+constexpr std::size_t kQueueMax = 4096;
+
+}  // namespace
+
+Replica::Impl::Impl(Parts parts, const Options& options)
+    : parts_(std::move(parts)),
+      options_(options),
+      cache_(options_.log_cache_bytes, parts_.log_cache_budget),
+      clock_(options_.log_time_step_max),
+      clock_watch_(options_.lease),
+      protocol_clock_(options_.lease),
+      peer_clocks_({parts_.self, parts_.executor, parts_.peers, *parts_.protocol, options_,
+                    parts_.node_clocks}),
+      outbox_({parts_.shard, parts_.peers, parts_.log, cache_, counters_,
+               options_.waiting_messages_max}),
+      intake_({parts_.shard, parts_.executor, *this, clock_, *parts_.state_machine, parts_.scripts,
+               !parts_.protocol->keeps_slots(), counters_, options_, parts_.proposal_budget}),
+      apply_loop_({parts_.shard, parts_.executor, parts_.log, cache_, *parts_.state_machine, *this,
+                   *this, counters_, options_}),
+      reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.protocol, protocol_clock_,
+              *parts_.state_machine, intake_, clock_, counters_, options_}),
+      stale_reads_({parts_.shard, parts_.executor, *this, parts_.peers, *parts_.state_machine,
+                    reads_, options_}),
+      work_({parts_.shard, parts_.self, parts_.executor, *this, parts_.peers, *parts_.protocol,
+             *parts_.state_machine, intake_, clock_, peer_clocks_, parts_.fence, options_}),
+      timers_({parts_.executor, *this, time_, protocol_clock_, options_}),
+      log_writer_({parts_.shard, parts_.log, *parts_.protocol, time_, health_}, parts_.hard_state),
+      snapshots_({parts_.shard, parts_.host, *parts_.protocol, *parts_.state_machine, cache_,
+                  log_writer_, apply_loop_}),
+      health_({parts_.shard, parts_.self, parts_.executor, *this, parts_.host, state_, time_,
+               *parts_.protocol, *parts_.state_machine, log_writer_, snapshots_, apply_loop_,
+               reads_, work_, counters_, options_}),
+      quiescence_({parts_.shard,
+                   parts_.self,
+                   parts_.executor,
+                   *this,
+                   *this,
+                   parts_.host,
+                   parts_.peers,
+                   state_,
+                   *parts_.protocol,
+                   *parts_.state_machine,
+                   clock_,
+                   protocol_clock_,
+                   clock_watch_,
+                   peer_clocks_,
+                   timers_,
+                   work_,
+                   parts_.awake,
+                   parts_.promises,
+                   parts_.leases,
+                   counters_,
+                   options_}),
+      read_dispatcher_({parts_.shard, parts_.executor, parts_.peers, state_, health_, quiescence_,
+                        apply_loop_, intake_, reads_, stale_reads_, work_, peer_clocks_,
+                        parts_.fence, parts_.promises, parts_.leases}) {
+  if (parts_.shard == model::kHomeShard) {
+    options_.sleep_after.reset();  // all nodes look into it all the time
+  }
+  if (!model::descriptor_of(parts_.shard).can_quiesce) {
+    options_.sleep_after.reset();  // the leases of nodes stand on majorities
+  }
+  apply_upto_ = parts_.state_machine->applied();
+  cache_.pin_from(apply_upto_.next());
+  for (port::LogEntry& entry : parts_.recovered_entries) {
+    cache_.put(std::move(entry));
+  }
+  parts_.recovered_entries.clear();
+  clock_.recover(parts_.state_machine->log_time(), parts_.executor.now());
+  housekeeping_.applied_configuration = parts_.state_machine->configuration();
+}
+
+Replica::Impl::~Impl() { quiescence_.count_awake(false); }
+
+void Replica::Impl::start() {
+  OSTRAKA_ASSERT(!started_, "started once");
+  started_ = true;
+  parts_.log.attach(parts_.shard, *this);
+  // The engine may lose what was applied before this start, and the protocol does not report those
+  // entries again. A new shard's first entries are replayed only once its log holds them.
+  if (!parts_.first_write.has_value()) {
+    apply_loop_.advance(apply_upto_);
+  }
+  health_.start();
+  time_.start(parts_.executor.now());
+  write_first();
+  quiescence_.count_awake(true);
+  work_.start();
+  feed(protocol::Started{});
+  if (parts_.begins_asleep && queue_.empty() && log_writer_.idle()) {
+    quiescence_.begin_quiesced();
+  }
+}
+
+// Nobody waits for these to be durable: what the protocol appends comes behind them, and a restart
+// before that writes the same again.
+void Replica::Impl::write_first() {
+  if (parts_.reset_log.has_value()) {
+    log_writer_.reset(*parts_.reset_log, LogWriter::Kind::unawaited);
+  }
+  if (parts_.first_write.has_value()) {
+    for (const port::LogEntry& entry : parts_.first_write->entries) {
+      cache_.put(entry);
+    }
+    log_writer_.append_unawaited(*std::move(parts_.first_write));
+    parts_.first_write.reset();
+  }
+}
+
+void Replica::Impl::set_sessions(SessionListener* sessions) {
+  housekeeping_.sessions = sessions;
+  intake_.set_sessions(sessions);
+}
+
+void Replica::Impl::stop() {
+  if (state_.stopped) {
+    return;
+  }
+  if (leads() && !asleep()) {
+    feed(protocol::StepDown{});
+  }
+  state_.stopped = true;
+  if (parts_.promises != nullptr) {
+    parts_.promises->leave(parts_.shard);
+  }
+  quiescence_.count_awake(false);
+  work_.stop();
+  apply_loop_.stop();  // its host has forgotten it, and could not follow a split or merge
+  quiescence_.stop();
+  timers_.clear();
+  health_.stop();
+  intake_.end_leadership(base::ErrorCode::shutting_down);
+  stale_reads_.fail_all(base::ErrorCode::shutting_down);
+  reads_.fail_all(base::ErrorCode::shutting_down);
+  while (!housekeeping_.requests.empty()) {
+    answer(housekeeping_.requests.begin()->first, base::fail(base::ErrorCode::shutting_down));
+  }
+}
+
+// Removals are taken inside the reserve, as long as this disk has one: the followers may be out of
+// it, and then the entry waits. A session is needed for them, too.
+base::Status Replica::Impl::check_writable(std::span<const base::ByteView> commands,
+                                           bool into_reserve) {
+  base::ErrorCode code{};
+  if (asleep() && (leads() || leader().is_none())) {
+    wake({});
+  }
+  if (state_.stopped) {
+    code = base::ErrorCode::shutting_down;
+  } else if (state_.error.has_value()) {
+    code = state_.error->code;
+  } else if (!leads()) {
+    code = leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::not_leader;
+  } else if (!work_.is_ready() || apply_loop_.held()) {
+    code = base::ErrorCode::no_leader;  // a moment later there is one
+  } else if ((disk_full() || work_.is_quorum_full()) &&
+             !(into_reserve && health_.fits_reserve(commands))) {
+    code = base::ErrorCode::disk_full;
+  } else if (write_stalled_) {
+    code = base::ErrorCode::busy;
+  } else {
+    return {};
+  }
+  ++counters_.refused;
+  return base::fail(code, "write to the shard");
+}
+
+void Replica::Impl::request(protocol::EventBody body, protocol::RequestId id, OnDone on_done) {
+  if (!state_.is_running()) {
+    on_done(base::fail(base::ErrorCode::shutting_down, "the replica is stopped"));
+    return;
+  }
+  housekeeping_.requests.emplace(id, std::move(on_done));
+  feed(std::move(body));
+}
+
+void Replica::Impl::receive(protocol::Message& message, std::span<const base::Buffer> payloads) {
+  if (!state_.is_running()) {
+    return;
+  }
+  // An entry would get the payload of another.
+  if (payloads.size() != message.entries.size()) {
+    ++counters_.messages_refused;
+    return;
+  }
+  message.configurations.clear();
+  for (std::size_t i = 0; i < payloads.size(); ++i) {
+    if (message.entries[i].kind != protocol::EntryKind::configuration) {
+      continue;
+    }
+    base::Result<model::Configuration> decoded = codec::decode_configuration(payloads[i].view());
+    if (!decoded.has_value()) {
+      ++counters_.messages_refused;
+      return;  // nothing of a damaged message is believed
+    }
+    message.configurations.push_back(
+        {message.entries[i].index,
+         std::make_shared<const model::Configuration>(*std::move(decoded))});
+  }
+  if (leads() && message.stamp != base::Instant() && !peer_clocks_.may_rely_on(message.from)) {
+    // Without the time at which it was asked for, a promise does not count: by a clock that runs
+    // fast it would end early, and two nodes could read by a lease at once.
+    message.stamp = {};
+  }
+  if (asleep()) {
+    if (quiescence_.awaits_answer_from(
+            message.from)) {  // else the last heartbeat's answer would end each sleep
+      ++counters_.messages_dropped;
+      return;
+    }
+    wake(message.from);
+  }
+  if (!must_wait()) {
+    received_.emplace(&message, payloads);
+    stepping_ = true;
+    step(protocol::Received{&message});
+    stepping_ = false;
+    drain();
+    return;
+  }
+  if (queue_.size() >= kQueueMax) {  // else a disk that hangs would fill the memory
+    ++counters_.messages_dropped;
+    return;
+  }
+  Queued& queued = queue_.push();
+  queued.owned = std::make_unique<OwnedMessage>();
+  queued.owned->message = message;
+  queued.owned->payloads.assign(payloads.begin(), payloads.end());
+  queued.body = protocol::Received{&queued.owned->message};
+}
+
+void Replica::Impl::compact_log(model::LogIndex upto) {
+  // What is applied here may be missing at a quorum still, and whoever leads next may need it.
+  upto = std::min(upto, parts_.protocol->trim_limit());
+  const model::Term term = parts_.protocol->term_at(upto);
+  // A log that began without a term, or before a snapshot that is being installed, would not fit
+  // the state at the next start.
+  if (upto.is_none() || term.is_none() || snapshots_.is_resetting_log() ||
+      state_.error.has_value()) {
+    return;
+  }
+  OSTRAKA_ASSERT(upto <= parts_.state_machine->applied(), "only what is applied is dropped");
+  feed(protocol::LogCompacted{upto});
+  parts_.log.compact(parts_.shard, upto, term);
+}
+
+void Replica::Impl::fail(base::Error reason) {
+  if (state_.error.has_value()) {
+    return;
+  }
+  if (leads()) {
+    if (asleep()) {
+      quiescence_.wake_others();
+    }
+    feed(protocol::StepDown{});
+  }
+  state_.error = std::move(reason);
+  stale_reads_.fail_all(state_.error->code);
+  reads_.fail_all(state_.error->code);
+  parts_.host.on_stopped(parts_.shard, *state_.error);
+}
+
+model::LogIndex Replica::Impl::write_out() {
+  // While the state is being replaced what waits is of the past.
+  if (!apply_loop_.paused()) {
+    // An engine that refuses shows itself at the next apply.
+    std::ignore = parts_.state_machine->write_out();
+  }
+  return parts_.state_machine->stored();
+}
+
+bool Replica::Impl::reload_state() {
+  if (snapshots_.is_installing() || state_.error.has_value()) {
+    return true;  // an installation loads it at its end
+  }
+  apply_loop_.pause();
+  const base::Result<kv::AppliedState> loaded = parts_.state_machine->load();
+  if (!loaded.has_value()) {
+    if (loaded.error().code == base::ErrorCode::corruption ||
+        loaded.error().code == base::ErrorCode::format_unknown) {
+      fail(loaded.error());
+      return true;
+    }
+    on_apply_suspended(loaded.error());
+    return false;
+  }
+  health_.set_engine_full(false);
+  if (loaded->index > housekeeping_.told_applied) {
+    apply_loop_.note_skipped();
+  }
+  apply_loop_.resume();
+  // The engine has lost the split that created this shard. Its own log cannot recreate the state.
+  if (loaded->index.is_none() && parts_.shard != model::kHomeShard &&
+      parts_.protocol->status().first_index.prev() > kFoundedAt) {
+    apply_loop_.pause();
+  }
+  return true;
+}
+
+// Apply stops too: results computed from the wrong state must not reach clients, and a split or
+// merge must not pass that state on to another shard.
+void Replica::Impl::set_diverged(bool diverged) {
+  if (diverged) {
+    write_out();
+    wake({});
+  }
+  apply_loop_.hold(diverged);
+  if (diverged) {
+    stale_reads_.fail_all(base::ErrorCode::not_leader);
+    reads_.fail_all(base::ErrorCode::not_leader);
+  }
+  health_.check_soon();
+}
+
+Status Replica::Impl::status() const {
+  Status status;
+  status.protocol = parts_.protocol->status();
+  status.applied = parts_.state_machine->applied();
+  status.applied_term = parts_.state_machine->applied_term();
+  status.log_time = parts_.state_machine->log_time();
+  const ClockSample sample{parts_.executor.now(), parts_.executor.wall_now()};
+  status.log_time_ahead = clock_.ahead_of_wall(sample);
+  status.clocks = peer_clocks_.status();
+  status.leads = leads();
+  status.lease_valid = leads() && clock_watch_.steady_from() <= sample.now &&
+                       !clock_watch_.shows_gap(sample) &&
+                       parts_.protocol->lease_covers(protocol_clock_.at(sample.now));
+  status.asleep = asleep();
+  for (protocol::PeerStatus& peer : status.protocol.peers) {
+    // Of a sleep the protocol knows nothing.
+    peer.recently_active = peer.recently_active && !(asleep() && parts_.host.is_silent(peer.id));
+  }
+  status.disk_full = disk_full();
+  status.fitness = health_.fitness();
+  status.stopped = state_.error;
+  status.proposal_bytes = intake_.bytes();
+  status.log_cache_bytes = cache_.bytes();
+  return status;
+}
+
+void Replica::Impl::feed(protocol::EventBody body) {
+  if (!must_wait() && queue_.empty()) {
+    stepping_ = true;
+    step(body);
+    stepping_ = false;
+  } else {
+    Queued& queued = queue_.push();
+    queued.body = std::move(body);
+    queued.owned.reset();
+  }
+  drain();
+}
+
+base::Result<model::LogIndex> Replica::Impl::propose(const base::Buffer& payload) {
+  // Queued, it would have no index to answer with: nobody could tell what became of it.
+  if (must_wait() || !state_.is_running()) {
+    return base::fail(base::ErrorCode::not_leader, "the replica does not take proposals now");
+  }
+  proposing_ = {next_request(), &payload, {}, {}};
+  const bool is_guarded = model::descriptor_of(parts_.shard).may_acknowledge_early &&
+                          parts_.protocol->answers_ahead() && must_not_be_lost(payload.view());
+  feed(protocol::Propose{proposing_.id, static_cast<std::uint32_t>(payload.size()), is_guarded});
+  const Proposing answer = std::exchange(proposing_, {});
+  if (answer.failed.has_value()) {
+    return base::fail(*answer.failed, "proposal");
+  }
+  OSTRAKA_ASSERT(!answer.index.is_none(), "a proposal is answered in its step");
+  return answer.index;
+}
+
+protocol::RequestId Replica::Impl::next_request() {
+  return protocol::RequestId(++housekeeping_.last_request);
+}
+
+// Not between the commands of an entry, nor while a snapshot takes the place of the state: a read
+// would see half of either.
+bool Replica::Impl::can_read() const {
+  return !apply_loop_.applying() && !apply_loop_.paused() && !state_.error.has_value();
+}
+
+bool Replica::Impl::is_idle() const {
+  const bool able =
+      state_.is_running() && !disk_full() && !write_stalled_ && health_.fitness().fit();
+  return able && can_read() && !must_wait() && queue_.empty() && log_writer_.idle() &&
+         housekeeping_.requests.empty() && intake_.bytes() == 0 && reads_.idle() &&
+         stale_reads_.idle();
+}
+
+void Replica::Impl::release_memory() {
+  cache_.release();
+  effects_ = {};
+  queue_ = {};
+  log_writer_.release_memory();
+  parts_.state_machine->release_memory();
+}
+
+ClockSample Replica::Impl::sample_clocks() {
+  return {parts_.executor.now(), parts_.executor.wall_now()};
+}
+
+base::Instant Replica::Impl::trusted_from(const ClockSample& sample) {
+  if (planted(base::PlantedBug::replica_clock_gap_ignored)) {
+    return {};
+  }
+  // Two clocks cannot be read at once; a thread that waits between them is no gap.
+  if (clock_watch_.shows_gap(sample) && clock_watch_.shows_gap(sample_clocks())) {
+    clock_watch_.note_gap(sample_clocks());
+  } else {
+    clock_watch_.note(sample);
+  }
+  return clock_watch_.steady_from();
+}
+
+void Replica::Impl::on_clock_ready() {
+  if (const model::ClusterVersion due = parts_.host.version_due(parts_.shard);
+      leads() && due > cluster_version()) {
+    // With no room for it now, whoever watches the versions proposes it again.
+    static_cast<void>(intake_.raise_cluster_version(due));
+  }
+  if (housekeeping_.sessions != nullptr) {
+    housekeeping_.sessions->on_leadership(parts_.shard, leads(), leader());
+  }
+}
+
+void Replica::Impl::trim_caches() {
+  model::LogIndex needed_from = parts_.state_machine->applied().next();
+  if (leads()) {
+    const protocol::ProtocolStatus now = parts_.protocol->status();
+    for (const protocol::PeerStatus& peer : now.peers) {
+      if (peer.recently_active && !peer.needs_snapshot && peer.id != parts_.self) {
+        needed_from = std::min(needed_from, peer.match.next());
+      }
+    }
+  }
+  cache_.trim(needed_from, options_.log_cache_idle_bytes);
+  parts_.state_machine->share_memory();
+}
+
+// A step inside a step, or while the log is being replaced, would judge by a state that is half the
+// old one and half the new.
+bool Replica::Impl::must_wait() const {
+  return stepping_ || snapshots_.is_resetting_log() || apply_loop_.applying();
+}
+
+void Replica::Impl::drain() {
+  while (!queue_.empty() && !must_wait()) {
+    const Queued queued = std::move(queue_.front());
+    queue_.pop();
+    if (queued.owned != nullptr) {
+      received_.emplace(&queued.owned->message, queued.owned->payloads);
+    }
+    stepping_ = true;
+    step(queued.body);
+    stepping_ = false;
+  }
+}
+
+void Replica::Impl::step(const protocol::EventBody& body) {
+  // A replica that cannot apply or has been stopped promises nothing more: no vote, no
+  // acknowledgement.
+  if (state_.is_running()) {
+    quiescence_.before_step(body);
+    time_.advance(parts_.executor.now());
+    effects_.clear();
+    parts_.protocol->step(protocol::Event{protocol_clock_.at(time_.now()), body}, effects_);
+    execute(effects_);
+  }
+  received_.reset();
+}
+
+// The log starts behind the snapshot now.
+void Replica::Impl::finish_reset() {
+  const protocol::SnapshotMeta meta = snapshots_.finish();
+  apply_upto_ = std::max(apply_upto_, meta.index);
+  cache_.pin_from(apply_upto_.next());
+  clock_.observe(parts_.state_machine->log_time(), parts_.executor.now());
+  housekeeping_.applied_configuration = parts_.state_machine->configuration();
+  // Before everything that waited.
+  stepping_ = true;
+  step(protocol::SnapshotInstalled{meta});
+  stepping_ = false;
+  if (health_.is_engine_full()) {
+    health_.set_engine_full(false);
+  }
+  // Nothing waits to be written, so this fails only if the engine was reopened during the reset.
+  // reload_state() has skipped this replica then, or will be called again.
+  if (parts_.state_machine->write_out().has_value()) {
+    apply_loop_.resume();
+  } else {
+    std::ignore = reload_state();
+  }
+  drain();
+  reads_.on_progress();
+  stale_reads_.on_progress();
+}
+
+}  // namespace ostraka::replica

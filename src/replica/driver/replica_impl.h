@@ -1,0 +1,209 @@
+// The driver itself: feeds the protocol one event at a time and carries out the effects.
+//
+// Re-entrancy: an event that arrives while a step (or an apply) is under way is queued and stepped
+// behind it, in order. While the log is being reset behind an installed snapshot all events wait,
+// so that nothing is appended to a log that is being replaced. Threads: the shard's reactor.
+#pragma once
+
+#include "kv/state_machine.h"
+#include "port/log_store.h"
+#include "protocol/core/effects.h"
+#include "protocol/core/event.h"
+#include "replica/driver/protocol_timers.h"
+#include "replica/driver/replica_state.h"
+#include "replica/driver/snapshot_installer.h"
+#include "replica/health/health.h"
+#include "replica/driver/apply_loop.h"
+#include "replica/clock/suspend_detector.h"
+#include "replica/driver/driver.h"
+#include "replica/proposals/proposal_queue.h"
+#include "replica/driver/leader_maintenance.h"
+#include "replica/log/log_cache.h"
+#include "replica/clock/log_clock.h"
+#include "replica/driver/outbox.h"
+#include "replica/clock/peer_clocks.h"
+#include "replica/clock/protocol_clock.h"
+#include "replica/reads/reads.h"
+#include "replica/driver/ring_queue.h"
+#include "replica/reads/stale_reads.h"
+#include "replica/log/log_writer.h"
+#include "replica/options.h"
+#include "replica/quiescence/quiescence.h"
+#include "replica/reads/read_dispatcher.h"
+#include "replica/replica.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <vector>
+
+namespace ostraka::replica {
+
+class Replica::Impl final : public Driver,
+                            public port::DurableListener,
+                            public kv::ApplyListener,
+                            public ApplyObserver,
+                            public QuiescenceOwner {
+ public:
+  Impl(Parts parts, const Options& options);
+  ~Impl() override;
+
+  void start();
+  void set_sessions(SessionListener* sessions);
+  void set_appointer(Appointer& appointer) { housekeeping_.appointer = &appointer; }
+  void stop();
+  // Why a proposal of these commands cannot be accepted now, if so. `into_reserve`: it may go into
+  // the reserve of a full disk when all of them only remove.
+  [[nodiscard]] base::Status check_writable(std::span<const base::ByteView> commands,
+                                            bool into_reserve);
+  void request(protocol::EventBody body, protocol::RequestId id, OnDone on_done);
+  void receive(protocol::Message& message, std::span<const base::Buffer> payloads);
+  void compact_log(model::LogIndex upto);
+  void fail(base::Error reason);
+  model::LogIndex write_out();
+  [[nodiscard]] bool reload_state();
+  void pause_apply() { apply_loop_.pause(); }
+  void set_diverged(bool diverged);
+  void set_write_stalled(bool stalled) { write_stalled_ = stalled; }
+  [[nodiscard]] Status status() const;
+  [[nodiscard]] bool asleep() const { return quiescence_.is_quiesced(); }
+
+  // Driver
+  void feed(protocol::EventBody body) override;
+  [[nodiscard]] base::Result<model::LogIndex> propose(const base::Buffer& payload) override;
+  [[nodiscard]] protocol::RequestId next_request() override;
+  [[nodiscard]] bool leads() const override { return state_.leads(); }
+  [[nodiscard]] model::ClusterVersion cluster_version() const override {
+    return parts_.state_machine->cluster_version();
+  }
+  [[nodiscard]] model::NodeId leader() const override { return state_.leader(); }
+  [[nodiscard]] bool can_read() const override;
+  [[nodiscard]] model::LogIndex last_index() const override {
+    return parts_.protocol->status().last_index;
+  }
+  [[nodiscard]] ClockSample sample_clocks() override;
+  [[nodiscard]] base::Instant trusted_from(const ClockSample& sample) override;
+  [[nodiscard]] bool disk_full() const override { return health_.is_disk_full(); }
+  void on_clock_ready() override;
+  [[nodiscard]] base::ErrorCode on_damage(const base::Error& error) override {
+    return health_.on_damage(error);
+  }
+  void trim_caches() override;
+  void look_for_sleep() override { quiescence_.offer_if_idle(); }
+  void wake(model::NodeId by) override { quiescence_.wake(by); }
+
+  // port::DurableListener
+  void on_durable(std::uint64_t cookie) override;
+  void on_space(bool full) override { health_.set_log_full(full); }
+
+  // kv::ApplyListener
+  void on_result(model::SessionId session, model::Serial serial,
+                 const base::Result<base::ByteView>& results) override;
+  void on_state_hash(model::LogIndex index, std::uint64_t hash) override;
+  void on_split(model::ShardId child) override { parts_.host.on_split(parts_.shard, child); }
+  void on_awaited(const std::vector<std::uint64_t>& keys) override;
+  [[nodiscard]] base::Status prepare_absorb(model::ShardId right,
+                                            model::LogIndex frozen_at) override;
+  void on_absorbed(model::ShardId right) override { parts_.host.on_absorbed(parts_.shard, right); }
+  [[nodiscard]] bool lets_pause() const override { return true; }
+
+  // ApplyObserver
+  void on_applied(model::LogIndex index) override;
+  void on_apply_failed(const base::Error& error) override;
+  void on_apply_suspended(const base::Error& error) override;
+  [[nodiscard]] bool on_apply_damaged(const base::Error& error) override;
+
+  // QuiescenceOwner
+  [[nodiscard]] bool is_idle() const override;
+  void release_memory() override;
+
+  [[nodiscard]] Health& health() { return health_; }
+  [[nodiscard]] const Quiescence& quiescence() const { return quiescence_; }
+  [[nodiscard]] SnapshotInstaller& snapshots() { return snapshots_; }
+  [[nodiscard]] const ReadDispatcher& read_dispatcher() const { return read_dispatcher_; }
+  [[nodiscard]] Intake& intake() { return intake_; }
+  [[nodiscard]] Reads& reads() { return reads_; }
+  [[nodiscard]] StaleReads& stale_reads() { return stale_reads_; }
+  [[nodiscard]] const LogClock& clock() const { return clock_; }
+  [[nodiscard]] const Parts& parts() const { return parts_; }
+  [[nodiscard]] const Counters& counters() const { return counters_; }
+
+ private:
+  struct OwnedMessage {
+    protocol::Message message;
+    std::vector<base::Buffer> payloads;
+  };
+  struct Queued {
+    protocol::EventBody body;
+    std::unique_ptr<OwnedMessage> owned;  // what a Received that had to wait points to
+  };
+  // The proposal that is being stepped.
+  struct Proposing {
+    protocol::RequestId id;
+    const base::Buffer* payload = nullptr;
+    model::LogIndex index;
+    std::optional<base::ErrorCode> failed;
+  };
+
+  // replica_impl.cc
+  [[nodiscard]] bool must_wait() const;
+  void drain();
+  void step(const protocol::EventBody& body);
+  void write_first();
+  void finish_reset();
+  // replica_effects.cc
+  void execute(protocol::Effects& effects);
+  void note_proposals(const protocol::Effects& effects);
+  void append(protocol::Append& append);
+  [[nodiscard]] base::Buffer payload_for(const protocol::EntryMeta& meta,
+                                         const protocol::Append& append) const;
+  [[nodiscard]] const base::Buffer* received_payload(const protocol::EntryMeta& meta) const;
+  void answer_requests(const protocol::Effects& effects);
+  void answer(protocol::RequestId id, base::Status status);
+  void change_role(const protocol::RoleChange& change);
+
+  Parts parts_;
+  Options options_;
+  Counters counters_;
+  ReplicaState state_;
+  StepTime time_;
+  bool started_ = false;
+  bool stepping_ = false;
+  bool write_stalled_ = false;
+  LogCache cache_;
+  LogClock clock_;
+  ClockWatch clock_watch_;
+  ProtocolClock protocol_clock_;
+  PeerClocks peer_clocks_;
+  Outbox outbox_;
+  Intake intake_;
+  ApplyLoop apply_loop_;
+  Reads reads_;
+  StaleReads stale_reads_;
+  LeaderWork work_;
+  ProtocolTimers timers_;
+  LogWriter log_writer_;
+  SnapshotInstaller snapshots_;
+  Health health_;
+  Quiescence quiescence_;
+  ReadDispatcher read_dispatcher_;
+  protocol::Effects effects_;
+  RingQueue<Queued> queue_;
+  // payloads of the message that is being stepped
+  std::optional<std::pair<const protocol::Message*, std::span<const base::Buffer>>> received_;
+  Proposing proposing_;
+  model::LogIndex apply_upto_;  // committed, and durable here
+  // What is off the path of a command: who asked for what, the configuration last told.
+  struct Housekeeping {
+    SessionListener* sessions = nullptr;
+    Appointer* appointer = nullptr;
+    std::uint64_t last_request = 0;
+    model::LogIndex told_applied;  // by the last Applied event
+    std::map<protocol::RequestId, OnDone> requests;
+    std::shared_ptr<const model::Configuration> applied_configuration;
+  } housekeeping_;
+};
+
+}  // namespace ostraka::replica

@@ -1,0 +1,28 @@
+// FLUSHDB of a shard that keeps its past, on a disk that is full.
+#include "codec/txn/transaction.h"
+#include "replica/testing/driver_world_test.h"
+
+#include <gtest/gtest.h>
+
+namespace ostraka::replica::testing {
+namespace {
+
+TEST(DriverFullDisk, NoFlushBeginsThatWouldHaveToKeepItsKeys) {
+  DriverWorld world;
+  world.lead();
+  world.register_session();
+  const auto submit = [&world](std::uint64_t serial, const codec::Operation& operation) {
+    return world.submit(serial, codec::command_of({&operation, 1})).has_value();
+  };
+  world.replica->set_space(Space::low);
+  EXPECT_TRUE(submit(1, {.code = codec::OpCode::seal}));
+  EXPECT_TRUE(submit(2, {.code = codec::OpCode::keep_past, .number = 60'000}));
+  world.run();
+  world.log.complete(1);
+  world.run();
+  EXPECT_FALSE(submit(3, {.code = codec::OpCode::seal}));
+  EXPECT_TRUE(submit(3, {.code = codec::OpCode::seal, .flags = codec::kSealEnds}));
+}
+
+}  // namespace
+}  // namespace ostraka::replica::testing

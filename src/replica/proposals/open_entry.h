@@ -1,0 +1,23 @@
+// An entry that is being gathered.
+#pragma once
+
+#include "codec/log/entry.h"
+
+#include <cstdint>
+#include <string>
+
+namespace ostraka::replica {
+
+struct OpenEntry {
+  codec::EntryHeader header;
+  std::string bytes;
+  codec::EntryBuilder builder{bytes};
+  std::uint32_t scripts = 0;  // commands that have to be run first
+
+  void add(base::ByteView command) {
+    builder.add_command(command);
+    ++header.command_count;
+  }
+};
+
+}  // namespace ostraka::replica

@@ -1,0 +1,338 @@
+#include "replica/proposals/proposal_queue.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/command/operation.h"
+#include "codec/txn/transaction.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// Header, length of a command: never more.
+constexpr std::size_t kHeaderBytes = 64;
+constexpr std::size_t kCommandBytes = 10;
+constexpr std::size_t kFreeKept = 8;
+// For a client that has just been answered to send its next command, which would else find the log
+// busy with a release. Longer: a read of the keys that are released waits longer.
+constexpr base::Duration kUnhurriedWait = base::Duration::microseconds(300);
+// From here on every member takes what Options::request_bytes_max allows.
+constexpr model::ClusterVersion kVersionOfLargeEntries{2};
+
+std::size_t encoded_size(std::span<const base::ByteView> commands) {
+  std::size_t bytes = 0;
+  for (const base::ByteView command : commands) {
+    bytes += command.size() + kCommandBytes;
+  }
+  return bytes;
+}
+
+bool has_script(std::span<const base::ByteView> commands) {
+  return std::ranges::any_of(commands, [](base::ByteView command) {
+    return codec::is_only(command, codec::OpCode::run_script);
+  });
+}
+
+}  // namespace
+
+Intake::Intake(const Environment& environment)
+    : env_(environment),
+      share_(environment.budget),
+      flush_later_(environment.executor, [this] { flush_when_due(); }),
+      gather_over_(environment.executor.make_timer([this] { flush(); })),
+      go_on_(environment.executor.make_timer([this] { go_on_with_scripts(); })) {}
+
+base::Status Intake::add_commands(model::SessionId session, model::Serial first_serial,
+                                  model::Serial acknowledged,
+                                  std::span<const base::ByteView> commands) {
+  OSTRAKA_ASSERT(!commands.empty(), "nothing to propose");
+  OSTRAKA_ASSERT(!session.is_none() && !first_serial.is_none(), "commands belong to a session");
+  const std::size_t size = encoded_size(commands);
+  if (is_too_large(size)) {
+    return base::fail(base::ErrorCode::too_large, "commands of one request");
+  }
+  if (!has_room(size)) {
+    return base::fail(base::ErrorCode::busy, "proposals of the shard, or of the node");
+  }
+  const auto known = taken_.find(session);
+  if (known != taken_.end() && first_serial > known->second.accepted.next()) {
+    // What lies between may have been answered by an earlier leader: it will not be sent again.
+    if (first_serial > acknowledged.next()) {
+      return base::fail(base::ErrorCode::sequence_gap, "an earlier command was not proposed");
+    }
+    known->second.accepted = acknowledged;
+    known->second.proposed = acknowledged;
+  }
+  if (expected_.is_on_its_way()) [[unlikely]] {
+    expected_.on_arrival(env_.executor.now());
+  }
+  if (is_holding() || has_script(commands)) [[unlikely]] {
+    return hold_back(session, first_serial, acknowledged, commands);
+  }
+  Open* open = nullptr;
+  model::Serial serial = first_serial;
+  for (const base::ByteView command : commands) {
+    if (open == nullptr || open->bytes.size() + command.size() > env_.options.entry_bytes_max) {
+      open = find_open(open_, session, serial, command.size());
+    }
+    if (open == nullptr) {
+      codec::EntryHeader header;
+      header.session = session;
+      header.first_serial = serial;
+      header.acknowledged = acknowledged;
+      open = &open_entry(open_, header);
+    }
+    open->add(command);
+    serial = serial.next();
+  }
+  open_bytes_ += size;
+  share_.hold(bytes());
+  is_unhurried_ =
+      (is_unhurried_ || open_commands_ == 0) && std::ranges::all_of(commands, codec::is_unhurried);
+  open_commands_ += commands.size();
+  model::Serial& accepted = taken_[session].accepted;
+  accepted = std::max(accepted, serial.prev());
+  env_.counters.commands += commands.size();
+  flush_later_.post_end_of_turn();
+  return {};
+}
+
+bool Intake::has_room(std::size_t size) const {
+  return bytes() + size <= std::min(env_.options.proposal_bytes_max, share_.allowance());
+}
+
+// An entry that no frame can carry to a member would keep it from going on for ever.
+bool Intake::is_too_large(std::size_t size) const {
+  const Options& options = env_.options;
+  return size > std::min(options.request_bytes_max, options.proposal_bytes_max) ||
+         (size > options.request_bytes_first && version_ahead() < kVersionOfLargeEntries);
+}
+
+base::Status Intake::add_entry(codec::EntryType type, model::SessionId session,
+                               base::ByteView command) {
+  if (!has_room(command.size())) {
+    return base::fail(base::ErrorCode::busy, "proposals of the shard, or of the node");
+  }
+  codec::EntryHeader header;
+  header.type = type;
+  if (planted(base::PlantedBug::sim_next_version) && type == codec::EntryType::state_hash) {
+    constexpr std::uint8_t kUnknownType = 255;
+    // NOLINTNEXTLINE(clang-analyzer-optin.core.EnumCastOutOfRange): that is the point
+    header.type = static_cast<codec::EntryType>(kUnknownType);
+  }
+  header.session = session;
+  Open& open = open_entry(is_holding() ? later_ : open_, header);
+  hurry_ = true;
+  if (!command.empty()) {
+    open.add(command);
+  }
+  open_bytes_ += command.size() + kCommandBytes;
+  share_.hold(bytes());
+  flush_later_.post_end_of_turn();
+  return {};
+}
+
+base::Status Intake::raise_cluster_version(model::ClusterVersion version) {
+  std::string body;
+  base::Writer(body).varint(version.value());
+  OSTRAKA_TRY(add_entry(codec::EntryType::raise_cluster_version, {}, body));
+  raised_to_ = std::max(raised_to_, version);
+  return {};
+}
+
+void Intake::end_leadership(base::ErrorCode code) {
+  raised_to_ = {};
+  expected_ = {};
+  taken_.clear();
+  logged_.clear();
+  logged_bytes_ = 0;
+  logged_commands_ = 0;
+  ++leaderships_;
+  for (const std::unique_ptr<Open>& open : open_) {
+    refuse(*open, code);
+  }
+  open_.clear();
+  stop_gathering();
+  refuse_held(code);
+  share_.hold(bytes());
+  tell_refusals();
+}
+
+void Intake::on_applied(model::LogIndex index) {
+  while (!logged_.empty() && logged_.front().index <= index) {
+    logged_bytes_ -= logged_.front().bytes;
+    logged_commands_ -= logged_.front().commands;
+    logged_.pop();
+  }
+  share_.hold(bytes());
+  if (expected_.is_timed_within(index)) [[unlikely]] {
+    expected_.on_applied(env_.executor.now());
+  }
+  if (!open_.empty() || is_holding()) {
+    flush_later_.post_end_of_turn();
+  }
+}
+
+Intake::Open& Intake::open_entry(Entries& entries, const codec::EntryHeader& header) {
+  std::unique_ptr<Open> open;
+  if (free_.empty()) {
+    open = std::make_unique<Open>();
+  } else {
+    open = std::move(free_.back());
+    free_.pop_back();
+  }
+  open->header = header;
+  open->header.command_count = 0;
+  open->scripts = 0;
+  open->bytes.clear();
+  open->bytes.reserve(size_hint_ + kHeaderBytes);
+  open->builder.begin(open->header);
+  entries.push_back(std::move(open));
+  return *entries.back();
+}
+
+// The session's newest open entry, if the serial continues it and the bytes fit.
+Intake::Open* Intake::find_open(const Entries& entries, model::SessionId session,
+                                model::Serial next_serial, std::size_t more_bytes) {
+  for (auto it = entries.rbegin(); it != entries.rend(); ++it) {
+    Open& open = **it;
+    if (open.header.session != session || open.header.type != codec::EntryType::commands) {
+      continue;
+    }
+    const bool continues = open.header.first_serial + open.header.command_count == next_serial;
+    const bool fits = open.bytes.size() + more_bytes <= env_.options.entry_bytes_max;
+    return continues && fits ? &open : nullptr;
+  }
+  return nullptr;
+}
+
+void Intake::flush_when_due() {
+  if (is_holding()) [[unlikely]] {
+    if (round_ == nullptr) {  // else it has its own turns
+      go_on_with_scripts();
+    }
+    return;
+  }
+  const bool may_wait = !hurry_ && open_bytes_ < env_.options.gather_bytes_max;
+  if (may_wait && open_commands_ < logged_commands_) {
+    gather_until(base::Instant::never());
+  } else if (may_wait && is_unhurried_) {
+    gather_until(env_.executor.now() + kUnhurriedWait);
+  } else if (const auto end = expected_.wait_until(); may_wait && end.has_value()) {
+    gather_until(*end);
+  } else {
+    flush();
+  }
+}
+
+void Intake::gather_until(base::Instant end) {
+  if (!std::exchange(gathering_, true)) {
+    gather_over_->arm(std::min(end, env_.executor.now() + env_.options.gather_max));
+  }
+}
+
+void Intake::stop_gathering() {
+  open_bytes_ = 0;
+  open_commands_ = 0;
+  hurry_ = false;
+  is_unhurried_ = false;
+  if (gathering_) {
+    gathering_ = false;
+    gather_over_->disarm();
+  }
+}
+
+void Intake::flush() {
+  OSTRAKA_ASSERT(flushing_.empty(), "one flush at a time");
+  std::swap(open_, flushing_);
+  stop_gathering();
+  for (const std::unique_ptr<Open>& open : flushing_) {
+    // Not when it was opened, which behind a script is seconds ago: a command that came since would
+    // have a time before it was sent, and its key would expire that much too early.
+    open->builder.set_log_time(env_.clock.next(env_.driver.sample_clocks()));
+    propose(*open);
+  }
+  for (std::unique_ptr<Open>& open : flushing_) {
+    if (free_.size() < kFreeKept) {
+      free_.push_back(std::move(open));
+    }
+  }
+  flushing_.clear();
+  share_.hold(bytes());
+  tell_refusals();
+}
+
+std::optional<model::LogIndex> Intake::propose(Open& open) {
+  const bool commands =
+      !open.header.session.is_none() && open.header.type == codec::EntryType::commands;
+  if (commands) {
+    const auto known = taken_.find(open.header.session);
+    if (known == taken_.end()) {
+      refuse(open, base::ErrorCode::not_leader);  // leadership ended in this flush
+      return std::nullopt;
+    }
+    if (open.header.first_serial > known->second.accepted.next()) {
+      refuse(open, base::ErrorCode::sequence_gap);  // one before it was refused in this flush
+      return std::nullopt;
+    }
+  }
+  open.builder.finish();
+  const std::size_t size = open.bytes.size();
+  size_hint_ = size;
+  const base::Result<model::LogIndex> index =
+      env_.driver.propose(base::Buffer::take(std::move(open.bytes)));
+  open.bytes = {};
+  if (!index.has_value()) {
+    refuse(open, index.error().code);
+    return std::nullopt;
+  }
+  if (const auto known = taken_.find(open.header.session); commands && known != taken_.end()) {
+    model::Serial& proposed = known->second.proposed;
+    proposed = std::max(proposed, open.header.first_serial + (open.header.command_count - 1));
+  }
+  if (expected_.wants_timing() && logged_.empty()) [[unlikely]] {
+    expected_.on_proposed(*index, env_.executor.now());
+  }
+  ++env_.counters.entries_proposed;
+  Logged& logged = logged_.push();
+  logged.index = *index;
+  logged.bytes = size;
+  logged.commands = open.header.command_count;
+  logged_bytes_ += size;
+  logged_commands_ += logged.commands;
+  return *index;
+}
+
+void Intake::refuse(const Open& open, base::ErrorCode code) {
+  ++env_.counters.refused;
+  if (open.header.session.is_none()) {
+    return;  // background work tries again
+  }
+  if (open.header.type == codec::EntryType::commands) {
+    // What is in the log stays: a command that is sent twice may be refused the second time.
+    const auto known = taken_.find(open.header.session);
+    if (known != taken_.end()) {
+      model::Serial& accepted = known->second.accepted;
+      accepted =
+          std::max(known->second.proposed, std::min(accepted, open.header.first_serial.prev()));
+    }
+  }
+  refusals_.push_back(
+      {open.header.session, open.header.first_serial, open.header.command_count, code});
+}
+
+void Intake::tell_refusals() {
+  std::vector<Refusal> refusals;
+  std::swap(refusals, refusals_);
+  if (sessions_ == nullptr) {
+    return;
+  }
+  for (const Refusal& refusal : refusals) {
+    sessions_->on_refused(env_.shard, refusal.session, refusal.first_serial, refusal.count,
+                          refusal.code);
+  }
+}
+
+}  // namespace ostraka::replica

@@ -1,0 +1,165 @@
+// Commands on their way into the log: what was gathered becomes one entry a session.
+//
+// Group commit: a proposal leaves at the end of the turn when at least as many commands wait as are
+// in the log and not yet applied. So a first command leaves at once, and under load two groups
+// alternate: one is being synced while the other is gathered. A clock bounds the wait, for links on
+// which a commit takes long (Options::gather_max).
+// A script needs to know what its entry will find. So from the first one on, commands wait here
+// until everything in front of them is applied, and go into the log when the scripts among them
+// have run (intake_scripts.cc).
+// Refuses gaps: under one leadership the serials of a session are proposed without gaps (repeats
+// are allowed: the state machine recognises them). Bounds the bytes that are accepted and not
+// applied, here and in all shards of the node. Threads: the shard's reactor.
+#pragma once
+
+#include "base/budget.h"
+#include "base/bytes.h"
+#include "base/result.h"
+#include "codec/log/entry.h"
+#include "kv/state_machine.h"
+#include "model/cluster_version.h"
+#include "model/ids.h"
+#include "port/executor.h"
+#include "port/script.h"
+#include "replica/driver/deferred.h"
+#include "replica/driver/driver.h"
+#include "replica/proposals/expected_command.h"
+#include "replica/clock/log_clock.h"
+#include "replica/proposals/open_entry.h"
+#include "replica/driver/ring_queue.h"
+#include "replica/scripts/script_round.h"
+#include "replica/listener.h"
+#include "replica/options.h"
+#include "replica/replica.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace ostraka::replica {
+
+class Intake {
+ public:
+  struct Environment {
+    model::ShardId shard;
+    port::Executor& executor;
+    Driver& driver;
+    LogClock& clock;
+    kv::StateMachine& state_machine;
+    port::ScriptRunner* scripts;  // null: they are refused
+    bool keeps_prefixes;          // an entry is never in the log without those proposed before it
+    Counters& counters;
+    const Options& options;
+    base::Budget* budget = nullptr;  // for bytes(); null: Options::proposal_bytes_max alone
+  };
+  explicit Intake(const Environment& environment);
+
+  void set_sessions(SessionListener* sessions) { sessions_ = sessions; }
+  // Errors: busy, sequence_gap, too_large. The caller has checked that this replica leads.
+  [[nodiscard]] base::Status add_commands(model::SessionId session, model::Serial first_serial,
+                                          model::Serial acknowledged,
+                                          std::span<const base::ByteView> commands);
+  // An entry of its own: registration, time, state hash, expiry (session none). An empty `command`
+  // = no command.
+  [[nodiscard]] base::Status add_entry(codec::EntryType type, model::SessionId session,
+                                       base::ByteView command);
+  // The entry from which on the cluster is at `version`. What comes behind it may need it.
+  [[nodiscard]] base::Status raise_cluster_version(model::ClusterVersion version);
+  // What waits is refused with `code`; the record of this leadership is forgotten.
+  void end_leadership(base::ErrorCode code);
+  // Entries up to `index` are applied.
+  void on_applied(model::LogIndex index);
+  // As Replica::expect_command().
+  void expect_command() { expected_.expect(env_.executor.now()); }
+  // As Replica::kill_script().
+  bool kill_script() { return round_ != nullptr && round_->kill(); }
+  // The same for another node, which is answered (codec/command/script_stop.h).
+  void stop_script(Read& read);
+  [[nodiscard]] std::size_t bytes() const { return open_bytes_ + held_bytes_ + logged_bytes_; }
+
+ private:
+  using Open = OpenEntry;
+  using Entries = std::vector<std::unique_ptr<Open>>;
+  // The highest serials of a session's commands.
+  struct Taken {
+    model::Serial accepted;
+    model::Serial proposed;
+  };
+  struct Logged {
+    model::LogIndex index;
+    std::size_t bytes = 0;
+    std::uint32_t commands = 0;
+  };
+  struct Refusal {
+    model::SessionId session;
+    model::Serial first_serial;
+    std::uint32_t count = 0;
+    base::ErrorCode code{};
+  };
+
+  Open& open_entry(Entries& entries, const codec::EntryHeader& header);
+  [[nodiscard]] Open* find_open(const Entries& entries, model::SessionId session,
+                                model::Serial next_serial, std::size_t more_bytes);
+  // Of the cluster when what is proposed now is applied.
+  [[nodiscard]] model::ClusterVersion version_ahead() const {
+    return std::max(raised_to_, env_.driver.cluster_version());
+  }
+  [[nodiscard]] bool is_too_large(std::size_t size) const;
+  [[nodiscard]] bool has_room(std::size_t size) const;
+  void flush_when_due();
+  void gather_until(base::Instant end);
+  void stop_gathering();
+  void flush();
+  // Gives its index, or nothing: it was refused.
+  std::optional<model::LogIndex> propose(Open& open);
+  void refuse(const Open& open, base::ErrorCode code);
+  void tell_refusals();
+
+  // intake_scripts.cc
+  [[nodiscard]] bool is_holding() const { return !held_.empty() || round_ != nullptr; }
+  [[nodiscard]] base::Status hold_back(model::SessionId session, model::Serial first_serial,
+                                       model::Serial acknowledged,
+                                       std::span<const base::ByteView> commands);
+  void go_on_with_scripts();
+  [[nodiscard]] bool begin_round();
+  void end_round();
+  void hold_again(Entries entries);
+  void release();
+  void refuse_held(base::ErrorCode code);
+
+  Environment env_;
+  base::BudgetShare share_;
+  SessionListener* sessions_ = nullptr;
+  Entries open_;
+  Entries flushing_;
+  Entries free_;
+  Entries held_;   // scripts, and what came behind the first of them
+  Entries later_;  // of this replica itself, meanwhile: goes behind what is held
+  std::unique_ptr<ScriptRound> round_;
+  model::LogIndex round_base_;  // the last entry in the log when it began
+  std::size_t held_bytes_ = 0;
+  std::uint64_t leaderships_ = 0;            // that have ended
+  model::ClusterVersion raised_to_;          // by an entry of this leadership
+  std::map<model::SessionId, Taken> taken_;  // under this leadership
+  RingQueue<Logged> logged_;
+  std::size_t open_bytes_ = 0;
+  std::size_t logged_bytes_ = 0;
+  std::uint64_t open_commands_ = 0;
+  std::uint64_t logged_commands_ = 0;
+  bool hurry_ = false;         // what is open includes more than commands of clients
+  bool is_unhurried_ = false;  // all that is open can wait for company
+  bool gathering_ = false;     // gather_over_ is armed
+  std::size_t size_hint_ = 0;  // of the next entry
+  ExpectedCommand expected_;
+  std::vector<Refusal> refusals_;
+  Deferred flush_later_;
+  std::unique_ptr<port::Timer> gather_over_;
+  std::unique_ptr<port::Timer> go_on_;  // to begin a round, or to go on with it
+};
+
+}  // namespace ostraka::replica

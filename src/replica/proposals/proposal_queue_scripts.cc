@@ -1,0 +1,237 @@
+// Scripts on their way into the log.
+//
+// The entry of a script says what it did, so it may only stand where the state is that the script
+// has seen. One entry at a time is always right: everything in front of it is applied, and no
+// engine moves an entry. Several of one round stand on each other, which needs an engine that never
+// has a later one without the earlier ones.
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "model/cluster_version.h"
+#include "replica/proposals/proposal_queue.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// While the engine refuses a batch, or the state is being replaced.
+constexpr base::Duration kTryAgain = base::Duration::microseconds(500);
+
+bool is_script(base::ByteView command) {
+  return codec::is_only(command, codec::OpCode::run_script);
+}
+
+// An entry that can be added to, with what there is behind the first `reached` commands.
+std::unique_ptr<OpenEntry> rest_of(const OpenEntry& asked, std::uint32_t reached) {
+  auto rest = std::make_unique<OpenEntry>();
+  rest->header = asked.header;
+  rest->header.first_serial = asked.header.first_serial + reached;
+  rest->header.command_count = 0;
+  rest->builder.begin(rest->header);
+  codec::EntryReader reader(asked.bytes);
+  OSTRAKA_ASSERT(reader.header().has_value(), "an entry of this replica's own");
+  base::ByteView command;
+  for (std::uint32_t n = 0; reader.next(command).value_or(false); ++n) {
+    if (n >= reached) {
+      rest->add(command);
+      rest->scripts += is_script(command) ? 1 : 0;
+    }
+  }
+  return rest;
+}
+
+// One that the round has not come to is still open, and is not copied: a long pipeline would be
+// once for each round.
+std::unique_ptr<OpenEntry> take_rest(ScriptRound::Ran& ran, std::uint32_t reached) {
+  return ran.entry == nullptr ? std::move(ran.asked) : rest_of(*ran.asked, reached);
+}
+
+}  // namespace
+
+base::Status Intake::hold_back(model::SessionId session, model::Serial first_serial,
+                               model::Serial acknowledged,
+                               std::span<const base::ByteView> commands) {
+  const bool able = env_.scripts != nullptr && version_ahead() >= model::kClusterVersionCollections;
+  if (!able && std::ranges::any_of(commands, is_script)) {
+    return base::fail(base::ErrorCode::unsupported, "scripts");
+  }
+  Taken& taken = taken_[session];
+  model::Serial serial = first_serial;
+  for (const base::ByteView command : commands) {
+    // What is sent again because its answer takes long is here already.
+    if (serial <= taken.proposed || serial > taken.accepted) {
+      Open* open = find_open(held_, session, serial, command.size());
+      if (open == nullptr) {
+        codec::EntryHeader header;
+        header.session = session;
+        header.first_serial = serial;
+        header.acknowledged = acknowledged;
+        open = &open_entry(held_, header);
+      }
+      open->add(command);
+      open->scripts += is_script(command) ? 1 : 0;
+      held_bytes_ += command.size();
+      ++env_.counters.commands;
+    }
+    serial = serial.next();
+  }
+  share_.hold(bytes());
+  taken.accepted = std::max(taken.accepted, serial.prev());
+  flush_later_.post_end_of_turn();
+  return {};
+}
+
+void Intake::stop_script(Read& read) {
+  std::string answer;
+  codec::ResultWriter(answer).integer(kill_script() ? 1 : 0);
+  read.complete(base::ByteView(answer));
+}
+
+void Intake::go_on_with_scripts() {
+  if (round_ == nullptr) {
+    if (!open_.empty()) {
+      flush();
+    }
+    if (!is_holding() || !begin_round()) {
+      return;
+    }
+  }
+  const base::Result<bool> over = round_->advance();
+  if (!over.has_value()) {
+    Entries asked;
+    for (ScriptRound::Ran& ran : std::exchange(round_, nullptr)->take()) {
+      asked.push_back(take_rest(ran, 0));
+    }
+    hold_again(std::move(asked));
+    if (over.error().code == base::ErrorCode::corruption) {
+      refuse_held(env_.driver.on_damage(over.error()));
+    } else if (over.error().code != base::ErrorCode::stale_epoch) {
+      refuse_held(base::ErrorCode::busy);
+    }
+    tell_refusals();
+    go_on_->arm(env_.executor.now() + kTryAgain);
+  } else if (*over) {
+    end_round();
+  } else {
+    go_on_->arm(env_.executor.now());  // in the next turn: what is ready comes in between
+  }
+}
+
+// Else on_applied() comes back to it, or the timer.
+bool Intake::begin_round() {
+  round_base_ = env_.state_machine.applied();
+  const bool settled = logged_.empty() && env_.driver.last_index() == round_base_;
+  if (!settled && !planted(base::PlantedBug::replica_script_unsettled)) {
+    return false;
+  }
+  if (!env_.driver.can_read()) {
+    go_on_->arm(env_.executor.now() + kTryAgain);
+    return false;
+  }
+  const base::WallTime log_time = env_.clock.next(env_.driver.sample_clocks());
+  base::Result<std::unique_ptr<kv::Trial>> trial = env_.state_machine.begin_trial(log_time);
+  if (!trial.has_value()) {
+    go_on_->arm(env_.executor.now() + kTryAgain);
+    return false;
+  }
+  round_ = std::make_unique<ScriptRound>(
+      ScriptRound::Environment{env_.executor, *env_.scripts, env_.counters, env_.options},
+      *std::move(trial), log_time);
+  // Behind the last script nothing has to be tried.
+  const auto last = std::find_if(held_.rbegin(), held_.rend(),
+                                 [](const auto& entry) { return entry->scripts > 0; });
+  auto end = last.base();
+  const bool stands_alone =
+      !env_.keeps_prefixes && !planted(base::PlantedBug::replica_scripts_stacked);
+  if (stands_alone && end != held_.begin()) {
+    end = std::next(held_.begin());
+  }
+  for (auto entry = held_.begin(); entry != end; ++entry) {
+    round_->add(std::move(*entry));
+  }
+  held_.erase(held_.begin(), end);
+  return true;
+}
+
+void Intake::end_round() {
+  std::vector<ScriptRound::Ran> ran = std::exchange(round_, nullptr)->take();
+  const std::uint64_t leaderships = leaderships_;
+  model::LogIndex last = round_base_;
+  bool follows = true;
+  bool refused = false;
+  Entries rest;
+  for (ScriptRound::Ran& each : ran) {
+    // Something else may have come into the log since the round began. Then it runs again.
+    follows =
+        follows && each.entry != nullptr &&
+        (env_.driver.last_index() == last || planted(base::PlantedBug::replica_script_unsettled));
+    std::uint32_t reached = 0;
+    if (follows) {
+      reached = each.entry->header.command_count;
+      const auto index = propose(*each.entry);
+      refused = !index.has_value();
+      follows = !refused;
+      last = last.next();
+      OSTRAKA_ASSERT(
+          refused || index == last || planted(base::PlantedBug::replica_script_unsettled),
+          "an entry stands where its scripts have run");
+    }
+    if (reached < each.asked->header.command_count) {
+      rest.push_back(take_rest(each, reached));
+    }
+  }
+  hold_again(std::move(rest));
+  if (refused || leaderships != leaderships_) {
+    refuse_held(leaderships != leaderships_ ? base::ErrorCode::not_leader : base::ErrorCode::busy);
+  }
+  release();
+  tell_refusals();
+  if (is_holding()) {
+    go_on_->arm(env_.executor.now());  // nothing may be under way that would come back to it
+  }
+}
+
+// In front of what came later.
+void Intake::hold_again(Entries entries) {
+  held_.insert(held_.begin(), std::make_move_iterator(entries.begin()),
+               std::make_move_iterator(entries.end()));
+}
+
+// What waits for no script goes into the log now.
+void Intake::release() {
+  const auto script =
+      std::ranges::find_if(held_, [](const auto& entry) { return entry->scripts > 0; });
+  std::move(held_.begin(), script, std::back_inserter(open_));
+  held_.erase(held_.begin(), script);
+  std::ranges::move(std::exchange(later_, {}), std::back_inserter(open_));
+  held_bytes_ = 0;
+  for (const std::unique_ptr<Open>& entry : held_) {
+    held_bytes_ += entry->bytes.size();
+  }
+  share_.hold(bytes());
+  if (!open_.empty()) {
+    flush();
+  }
+}
+
+void Intake::refuse_held(base::ErrorCode code) {
+  if (round_ != nullptr) {
+    for (const ScriptRound::Ran& ran : std::exchange(round_, nullptr)->take()) {
+      refuse(*ran.asked, code);
+    }
+  }
+  for (Entries* const entries : {&held_, &later_}) {
+    for (const std::unique_ptr<Open>& entry : std::exchange(*entries, {})) {
+      refuse(*entry, code);
+    }
+  }
+  held_bytes_ = 0;
+  share_.hold(bytes());
+  go_on_->disarm();
+}
+
+}  // namespace ostraka::replica

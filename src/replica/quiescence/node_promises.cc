@@ -1,0 +1,136 @@
+#include "replica/quiescence/node_promises.h"
+
+#include "base/hash.h"
+#include "base/planted_bug.h"
+#include "model/shard.h"
+
+#include <tuple>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// Of one shard: an election has a few. Beyond, they are lost, as on any network.
+constexpr std::size_t kHeldMessagesMax = 32;
+
+// Never 0, and far from the end of the numbers.
+std::uint64_t draw_generation(port::Executor& executor, std::uint64_t seed) {
+  const auto began = static_cast<std::uint64_t>(executor.wall_now().as_milliseconds());
+  return (base::hash64("generation", seed ^ began) >> 1U) + 1;
+}
+
+}  // namespace
+
+NodePromises::NodePromises(port::Executor& executor, Peers& link, base::Duration lease,
+                           std::uint64_t seed)
+    : executor_(executor),
+      link_(link),
+      lease_(lease),
+      first_generation_(draw_generation(executor, seed)),
+      timer_(executor.make_timer([this] { look(); })) {}
+
+std::uint64_t NodePromises::bind(model::ShardId shard, model::NodeId leader, model::Term term,
+                                 std::uint64_t offer) {
+  if (Bond* const before = bond_of(shard); before != nullptr) {
+    // An offer that comes late would be released by a word that comes late, too, while the leader
+    // relies on the newer one.
+    const bool stays = before->leader == leader
+                           ? std::tie(term, offer) < std::tie(before->term, before->offer)
+                           : !end(shard, *before);
+    if (stays) {
+      return 0;
+    }
+  }
+  ending_.erase(shard);
+  const std::uint64_t generation = given_to(leader).generation;
+  bonds_[shard.value()] = {.leader = leader,
+                           .term = term,
+                           .offer = offer,
+                           .generation = generation,
+                           .free_at = {},
+                           .held = {}};
+  return generation;
+}
+
+void NodePromises::release(model::ShardId shard, model::NodeId leader, std::uint64_t offer) {
+  Bond* const bond = bond_of(shard);
+  if (bond != nullptr && bond->leader == leader && bond->offer == offer) {
+    untie(shard, *bond);
+  }
+}
+
+void NodePromises::leave(model::ShardId shard) {
+  if (Bond* const bond = bond_of(shard); bond != nullptr) {
+    bond->held.clear();
+    end(shard, *bond);
+  }
+}
+
+std::uint64_t NodePromises::promise(model::NodeId leader) {
+  Given& given = given_to(leader);
+  given.until = executor_.now() + lease_;
+  return given.generation;
+}
+
+bool NodePromises::send(model::ShardId shard, const protocol::Message& message,
+                        std::span<const base::Buffer> payloads) {
+  Bond* const bond = shard == model::kHomeShard ? nullptr : bond_of(shard);
+  // Whatever the leader hears wakes it.
+  if (bond == nullptr || message.to == bond->leader || end(shard, *bond)) {
+    return link_.send(shard, message, payloads);
+  }
+  if (bond->held.size() >= kHeldMessagesMax) {
+    return false;
+  }
+  bond->held.push_back({.message = message, .payloads = {payloads.begin(), payloads.end()}});
+  return true;
+}
+
+NodePromises::Given& NodePromises::given_to(model::NodeId leader) {
+  const Given first{.generation = first_generation_, .until = {}, .former_until = {}};
+  return given_.try_emplace(leader, first).first->second;
+}
+
+NodePromises::Bond* NodePromises::bond_of(model::ShardId shard) {
+  const auto found = bonds_.find(shard.value());
+  return found == bonds_.end() ? nullptr : &found->second;
+}
+
+bool NodePromises::end(model::ShardId shard, Bond& bond) {
+  Given& given = given_to(bond.leader);
+  if (bond.generation == given.generation) {
+    ++given.generation;
+    given.former_until = given.until;
+  }
+  // Generations that end later must not keep it waiting.
+  const base::Instant free_at = bond.free_at.value_or(given.former_until);
+  bond.free_at = free_at;
+  if (executor_.now() >= free_at || planted(base::PlantedBug::replica_sleeper_speaks)) {
+    untie(shard, bond);
+    return true;
+  }
+  ending_.insert(shard);
+  if (free_at < looks_at_) {
+    looks_at_ = free_at;
+    timer_->arm(looks_at_);
+  }
+  return false;
+}
+
+void NodePromises::untie(model::ShardId shard, Bond& bond) {
+  const std::vector<Held> held = std::move(bond.held);
+  bonds_.erase(shard.value());
+  ending_.erase(shard);
+  for (const Held& each : held) {
+    link_.send(shard, each.message, each.payloads);
+  }
+}
+
+void NodePromises::look() {
+  looks_at_ = base::Instant::never();
+  for (const model::ShardId shard : std::exchange(ending_, {})) {
+    end(shard, *bond_of(shard));
+  }
+}
+
+}  // namespace ostraka::replica

@@ -1,0 +1,356 @@
+#include "replica/reads/reads.h"
+
+#include "base/planted_bug.h"
+#include "replica/proposals/primary_backup_commands.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// An entry that moves the log time and is not applied by then was refused, or is slow.
+constexpr base::Duration kMoveAgain = base::Duration::milliseconds(200);
+// Room for an answer is kept for the next one up to this.
+constexpr std::size_t kResultBytesKept = std::size_t{1} << 20;
+
+}  // namespace
+
+Reads::Reads(const Environment& environment)
+    : env_(environment),
+      issue_later_(environment.executor, [this] { issue_barrier(); }),
+      issue_trusted_(environment.executor.make_timer([this] { issue_barrier(); })),
+      move_again_(environment.executor.make_timer([this] {
+        moving_to_ = {};
+        move_log_time();
+      })) {}
+
+void Reads::linearizable(Read& read) {
+  if (!env_.driver.leads()) {
+    at_tail(read);
+    return;
+  }
+  if (!admit(read)) {
+    return;
+  }
+  if (is_leased()) {
+    ++env_.counters.lease_reads;
+    wait_or_serve(read, env_.protocol.commit_index());
+    return;
+  }
+  ++env_.counters.barrier_reads;
+  gathering_.reads.push_back(&read);
+  issue_later_.post_end_of_turn();
+}
+
+void Reads::at_tail(Read& read) {
+  const ClockSample sample = env_.driver.sample_clocks();
+  if (!env_.protocol.tail_lease_covers(env_.protocol_clock.at(sample.now)) ||
+      env_.driver.trusted_from(sample) > sample.now || needs_leader(read.command.view())) {
+    read.complete(base::fail(env_.driver.leader().is_none() ? base::ErrorCode::no_leader
+                                                            : base::ErrorCode::not_leader));
+  } else if (admit(read)) {
+    ++env_.counters.lease_reads;
+    wait_or_serve(read, env_.protocol.commit_index());
+  }
+}
+
+void Reads::by_node_leases(Read& read) {
+  if (admit(read)) {
+    ++env_.counters.lease_reads;
+    ++env_.counters.sleeping_reads;
+    wait_or_serve(read, env_.protocol.commit_index());
+  }
+}
+
+void Reads::remote_by_node_leases(model::NodeId from, std::uint64_t ticket) {
+  answer({from, ticket}, true, env_.protocol.commit_index());
+}
+
+// The clock is sampled here, after the request arrived: a cached sample could lie before the moment
+// at which another leader was elected.
+bool Reads::is_leased() {
+  const ClockSample sample = env_.driver.sample_clocks();
+  base::Instant now = sample.now;
+  if (planted(base::PlantedBug::replica_lease_by_cached_clock)) {
+    now = std::exchange(cached_clock_, now);
+  }
+  return (env_.driver.trusted_from(sample) <= sample.now || needs_nobody()) &&
+         env_.protocol.lease_covers(env_.protocol_clock.at(now));
+}
+
+// The only voter's lease has no end.
+bool Reads::needs_nobody() const {
+  return env_.protocol.status().lease_until == base::Instant::never();
+}
+
+void Reads::local(Read& read) {
+  if (admit(read)) {
+    ++env_.counters.local_reads;
+    wait_or_serve(read, {});
+  }
+}
+
+void Reads::remote(model::NodeId from, std::uint64_t ticket) {
+  const Remote remote{from, ticket};
+  if (!env_.driver.leads()) {
+    answer(remote, false, {});
+  } else if (is_leased()) {
+    answer(remote, true, env_.protocol.commit_index());
+  } else {
+    gathering_.remotes.push_back(remote);
+    issue_later_.post_end_of_turn();
+  }
+}
+
+bool Reads::cancel(Read& read) {
+  std::size_t erased = std::erase(waiting_, &read) + std::erase(gathering_.reads, &read) +
+                       std::erase(overdue_, &read);
+  for (Barrier& barrier : barriers_) {
+    erased += std::erase(barrier.reads, &read);
+  }
+  if (erased != 0) {
+    waiting_bytes_ -= read.command.size();
+  }
+  return erased != 0;
+}
+
+void Reads::on_barrier_ready(protocol::RequestId id, model::LogIndex index) {
+  const auto found = std::find_if(barriers_.begin(), barriers_.end(),
+                                  [id](const Barrier& barrier) { return barrier.id == id; });
+  if (found == barriers_.end()) {
+    return;  // every read of it was cancelled
+  }
+  const Barrier barrier = std::move(*found);
+  barriers_.erase(found);
+  for (const Remote& remote : barrier.remotes) {
+    answer(remote, true, index);
+  }
+  for (Read* read : barrier.reads) {
+    read->link.wait_for = index;
+    waiting_.push_back(read);
+  }
+  on_progress();
+}
+
+bool Reads::on_barrier_failed(protocol::RequestId id, base::ErrorCode code) {
+  const auto found = std::find_if(barriers_.begin(), barriers_.end(),
+                                  [id](const Barrier& barrier) { return barrier.id == id; });
+  if (found == barriers_.end()) {
+    return false;
+  }
+  Barrier barrier = std::move(*found);
+  barriers_.erase(found);
+  for (const Remote& remote : barrier.remotes) {
+    answer(remote, false, {});
+  }
+  // Detached first: complete() may destroy reads and cancel others of this list.
+  barriers_.push_back({protocol::RequestId{}, std::move(barrier.reads), {}});
+  while (true) {
+    const auto failed = std::find_if(barriers_.begin(), barriers_.end(), [](const Barrier& b) {
+      return b.id.is_none() && !b.reads.empty();
+    });
+    if (failed == barriers_.end()) {
+      break;
+    }
+    Read* read = failed->reads.back();
+    failed->reads.pop_back();
+    complete(*read, code);
+  }
+  std::erase_if(barriers_, [](const Barrier& b) { return b.id.is_none(); });
+  return true;
+}
+
+void Reads::on_progress() {
+  // complete() may start, cancel or destroy reads: after each one the search begins anew. Almost
+  // always the first one is ready.
+  while (env_.driver.can_read()) {
+    const model::LogIndex applied = env_.state_machine.applied();
+    const auto ready = std::find_if(waiting_.begin(), waiting_.end(), [applied](const Read* read) {
+      return read->link.wait_for <= applied;
+    });
+    if (ready == waiting_.end()) {
+      break;
+    }
+    Read& read = **ready;
+    waiting_.erase(ready);
+    serve(read);
+  }
+  if (!overdue_.empty()) {
+    serve_expired();
+  }
+}
+
+void Reads::fail_all(base::ErrorCode code) {
+  for (const Remote& remote : gathering_.remotes) {
+    answer(remote, false, {});
+  }
+  gathering_.remotes.clear();
+  std::vector<Read*>& all = waiting_;
+  all.insert(all.end(), overdue_.begin(), overdue_.end());
+  overdue_.clear();
+  all.insert(all.end(), gathering_.reads.begin(), gathering_.reads.end());
+  gathering_.reads.clear();
+  for (Barrier& barrier : barriers_) {
+    for (const Remote& remote : barrier.remotes) {
+      answer(remote, false, {});
+    }
+    all.insert(all.end(), barrier.reads.begin(), barrier.reads.end());
+  }
+  barriers_.clear();
+  while (!all.empty()) {
+    Read* read = all.back();
+    all.pop_back();
+    complete(*read, code);
+  }
+}
+
+// The last one may go beyond the bound: a view is as large as the writes that it tries.
+bool Reads::admit(Read& read) {
+  if (waiting_bytes_ >= env_.options.read_bytes_max) {
+    ++env_.counters.refused;
+    read.complete(base::fail(base::ErrorCode::busy, "reads of the shard"));
+    return false;
+  }
+  waiting_bytes_ += read.command.size();
+  read.link.log_time = {};
+  return true;
+}
+
+void Reads::wait_or_serve(Read& read, model::LogIndex index) {
+  if (env_.driver.can_read() && env_.state_machine.applied() >= index) {
+    serve(read);
+    return;
+  }
+  read.link.wait_for = index;
+  waiting_.push_back(&read);
+}
+
+void Reads::serve(Read& read) {
+  // Not a member while it is in use: complete() may lead to another read.
+  std::string result = std::exchange(result_, {});
+  result.clear();
+  serving_ = &read;
+  const base::Status status = env_.state_machine.read(
+      read.command.view(), result, follows_clock(read) ? this : nullptr,
+      read.kind == ReadKind::stale && !read.heeds_claims ? kv::Claimed::ignored
+                                                         : kv::Claimed::heeded);
+  if (!status.has_value() && status.error().code == base::ErrorCode::too_stale &&
+      env_.driver.leads()) {
+    result_ = std::move(result);
+    wait_for_expiry(read);
+    return;
+  }
+  waiting_bytes_ -= read.command.size();
+  if (status.has_value()) {
+    read.complete(base::ByteView(result));
+  } else if (status.error().code == base::ErrorCode::corruption) {
+    read.complete(base::fail(env_.driver.on_damage(status.error()), status.error().context));
+  } else {
+    read.complete(base::fail(status.error().code, status.error().context));
+  }
+  if (result.capacity() <= kResultBytesKept) {
+    result_ = std::move(result);
+  }
+}
+
+// Whatever is applied is good enough for some reads. And a log without room moves no time: keys
+// then go when the reserve of the disk has taken their removal.
+bool Reads::follows_clock(const Read& read) const {
+  return read.kind != ReadKind::stale && !env_.driver.disk_full() &&
+         !planted(base::PlantedBug::replica_late_expiry);
+}
+
+base::WallTime Reads::log_time() {
+  base::WallTime& time = serving_->link.log_time;
+  if (time != base::WallTime()) {
+    return time;
+  }
+  const ClockSample sample = env_.driver.sample_clocks();
+  if (env_.driver.leads()) {
+    time = env_.clock.for_read(sample);
+  } else {
+    // Behind by as much as the read allows.
+    time = base::WallTime::from_milliseconds(env_.clock.estimate(sample).as_milliseconds() -
+                                             serving_->max_staleness.as_milliseconds());
+  }
+  return time;
+}
+
+void Reads::wait_for_expiry(Read& read) {
+  ++env_.counters.expiry_reads;
+  overdue_.push_back(&read);
+  move_log_time();
+}
+
+// One entry at a time, whatever the number of reads: who comes meanwhile waits for the next. It may
+// be refused: another follows.
+void Reads::move_log_time() {
+  if (overdue_.empty() || moving_to_ > env_.state_machine.log_time()) {
+    return;
+  }
+  const ClockSample sample = env_.driver.sample_clocks();
+  moving_to_ = env_.clock.next(sample);
+  move_again_->arm(sample.now + kMoveAgain);
+  static_cast<void>(env_.intake.add_entry(codec::EntryType::advance_time, {}, {}));
+}
+
+void Reads::serve_expired() {
+  while (env_.driver.can_read()) {
+    const base::WallTime applied = env_.state_machine.log_time();
+    const auto ready = std::ranges::find_if(
+        overdue_, [applied](const Read* read) { return read->link.log_time <= applied; });
+    if (ready == overdue_.end()) {
+      break;
+    }
+    Read& read = **ready;
+    overdue_.erase(ready);
+    serve(read);
+  }
+  move_log_time();
+}
+
+void Reads::end_leadership() {
+  moving_to_ = {};
+  while (!overdue_.empty()) {
+    Read* read = overdue_.back();
+    overdue_.pop_back();
+    complete(*read, base::ErrorCode::not_leader);
+  }
+}
+
+void Reads::complete(Read& read, base::ErrorCode code) {
+  waiting_bytes_ -= read.command.size();
+  read.complete(base::fail(code, "read of the shard"));
+}
+
+void Reads::answer(const Remote& remote, bool ok, model::LogIndex index) {
+  ReadIndexReply reply;
+  reply.ticket = remote.ticket;
+  reply.ok = ok;
+  reply.index = index;
+  frame_.clear();
+  encode(reply, frame_);
+  // A lost answer is asked for again.
+  static_cast<void>(env_.peers.send_read_index_reply(env_.shard, remote.from, frame_));
+}
+
+void Reads::issue_barrier() {
+  if (gathering_.empty()) {
+    return;
+  }
+  // The protocol would answer by the very lease that is in doubt: it has to be renewed first.
+  const ClockSample sample = env_.driver.sample_clocks();
+  if (const base::Instant from = env_.driver.trusted_from(sample);
+      from > sample.now && !needs_nobody() &&
+      env_.protocol.status().lease_until > env_.protocol_clock.at(sample.now)) {
+    issue_trusted_->arm(from);
+    return;
+  }
+  gathering_.id = env_.driver.next_request();
+  const protocol::RequestId id = gathering_.id;
+  barriers_.push_back(std::exchange(gathering_, {}));
+  env_.driver.feed(protocol::ReadBarrier{id});
+}
+
+}  // namespace ostraka::replica

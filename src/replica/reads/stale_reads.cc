@@ -1,0 +1,154 @@
+#include "replica/reads/stale_reads.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+// A question that was not answered is asked again after this.
+constexpr base::Duration kAskForProofAgain = base::Duration::milliseconds(50);
+// Covers more than the time-out of a read. Beyond it the oldest request or answer is forgotten.
+constexpr std::size_t kProofsKeptMax = 64;
+
+template <typename Item>
+void append_bounded(std::vector<Item>& items, const Item& item) {
+  if (items.size() == kProofsKeptMax) {
+    items.erase(items.begin());
+  }
+  items.push_back(item);
+}
+
+}  // namespace
+
+StaleReads::StaleReads(const Environment& environment)
+    : env_(environment), timer_(environment.executor.make_timer([this] { on_timer(); })) {}
+
+void StaleReads::read(Read& read) {
+  const base::Instant now = env_.executor.now();
+  read.link.received = now;
+  if (is_fresh_for(read, now)) {
+    env_.reads.local(read);
+    return;
+  }
+  if (waiting_.size() >= env_.options.stale_reads_max) {
+    read.complete(base::fail(base::ErrorCode::busy, "reads of the shard"));
+    return;
+  }
+  const bool first = waiting_.empty();
+  waiting_.push_back(&read);
+  if (first) {
+    timer_->arm(now + kAskForProofAgain);
+  }
+  if (first || asked_.empty()) {
+    ask();
+  }
+}
+
+void StaleReads::on_reply(const ReadIndexReply& reply) {
+  const auto asked = std::ranges::find(asked_, reply.ticket, &Asked::ticket);
+  if (asked == asked_.end()) {
+    return;  // a later request was answered already
+  }
+  const base::Instant stamp = asked->stamp;
+  asked_.erase(asked_.begin(), asked + 1);
+  if (reply.ok) {
+    append_bounded(confirmed_, Confirmed{stamp, reply.index});
+    on_progress();
+  }
+  // Who came after the stamp and wants more than this answer gives needs another question; a
+  // refusal waits for the timer. So does a read while other requests are in flight: one more
+  // request per answer would multiply them.
+  const bool later = std::any_of(waiting_.begin(), waiting_.end(),
+                                 [stamp](const Read* read) { return read->link.received > stamp; });
+  if (reply.ok && later && asked_.empty()) {
+    ask();
+  }
+}
+
+void StaleReads::on_progress() {
+  while (!confirmed_.empty() && env_.state_machine.applied() >= confirmed_.front().index) {
+    fresh_as_of_ = confirmed_.front().stamp;
+    confirmed_.erase(confirmed_.begin());
+  }
+  while (true) {
+    const base::Instant now = env_.executor.now();
+    const auto ready = std::find_if(waiting_.begin(), waiting_.end(),
+                                    [this, now](const Read* r) { return is_fresh_for(*r, now); });
+    if (ready == waiting_.end()) {
+      return;
+    }
+    Read& read = **ready;
+    waiting_.erase(ready);
+    env_.reads.local(read);
+  }
+}
+
+void StaleReads::on_leader() {
+  asked_.clear();
+  confirmed_.clear();  // after a takeover the log may never reach such an index
+  if (!waiting_.empty()) {
+    ask();
+  }
+}
+
+void StaleReads::fail_all(base::ErrorCode code) {
+  while (!waiting_.empty()) {
+    Read* read = waiting_.back();
+    waiting_.pop_back();
+    read->complete(base::fail(code, "read of the shard"));
+  }
+}
+
+bool StaleReads::is_fresh_for(const Read& read, base::Instant now) const {
+  if (!fresh_as_of_.has_value()) {
+    return false;
+  }
+  // A state that has everything committed when the read arrived is fresh whatever the bound.
+  return *fresh_as_of_ >= read.link.received || now - *fresh_as_of_ <= read.max_staleness;
+}
+
+void StaleReads::ask() {
+  const model::NodeId leader = env_.driver.leader();
+  if (leader.is_none()) {
+    return;  // the timer tries again
+  }
+  // The stamp is taken before the request leaves: what the leader confirms is newer.
+  append_bounded(asked_, Asked{next_ticket_++, env_.executor.now()});
+  ReadIndexRequest request;
+  request.ticket = asked_.back().ticket;
+  frame_.clear();
+  encode(request, frame_);
+  if (!env_.peers.send_read_index_request(env_.shard, leader, frame_)) {
+    asked_.pop_back();
+  }
+}
+
+void StaleReads::on_timer() {
+  if (!waiting_.empty()) {
+    env_.driver.wake({});  // in its sleep it would not find out that its leader leads no more
+  }
+  const base::Instant now = env_.executor.now();
+  while (true) {
+    const auto late = std::find_if(waiting_.begin(), waiting_.end(), [this, now](const Read* r) {
+      return now - r->link.received >= env_.options.stale_read_timeout;
+    });
+    if (late == waiting_.end()) {
+      break;
+    }
+    Read& read = **late;
+    waiting_.erase(late);
+    const base::ErrorCode code =
+        env_.driver.leader().is_none() ? base::ErrorCode::no_leader : base::ErrorCode::too_stale;
+    read.complete(base::fail(code, "no fresh enough state in time"));
+  }
+  if (waiting_.empty()) {
+    return;
+  }
+  if (confirmed_.empty()) {
+    ask();
+  }
+  timer_->arm(now + kAskForProofAgain);
+}
+
+}  // namespace ostraka::replica

@@ -1,0 +1,252 @@
+#include "replica/scripts/script_round.h"
+
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
+#include "model/shard.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::replica {
+namespace {
+
+constexpr base::Duration kTurn = base::Duration::milliseconds(1);
+// Answers of a round come together: nobody waits much longer than this for other people's scripts.
+constexpr base::Duration kRound = base::Duration::milliseconds(10);
+
+}  // namespace
+
+ScriptRound::ScriptRound(const Environment& environment, std::unique_ptr<kv::Trial> trial,
+                         base::WallTime log_time)
+    : env_(environment),
+      trial_(std::move(trial)),
+      log_time_(log_time),
+      began_(environment.executor.now()) {}
+
+void ScriptRound::add(std::unique_ptr<OpenEntry> asked) {
+  scripts_left_ += asked->scripts;
+  entries_.push_back({.asked = std::move(asked), .entry = nullptr});
+}
+
+bool ScriptRound::kill() {
+  killed_ = run_ != nullptr;
+  return killed_;
+}
+
+base::Result<bool> ScriptRound::advance() {
+  const base::Instant end = env_.executor.now() + kTurn;
+  do {
+    OSTRAKA_ASSIGN(const bool more, go_on());
+    if (!more) {
+      return true;
+    }
+  } while (run_ == nullptr && env_.executor.now() < end);
+  return false;
+}
+
+// False: the round is over.
+base::Result<bool> ScriptRound::go_on() {
+  if (run_ != nullptr) {
+    OSTRAKA_TRY(run_script());
+  } else {
+    OSTRAKA_ASSIGN(const bool more, next_command());
+    if (!more) {
+      return false;
+    }
+  }
+  return !over_;
+}
+
+bool ScriptRound::next_entry() {
+  if (at_ == entries_.size() || (is_blind_ && entries_[at_].asked->scripts > 0)) {
+    return false;
+  }
+  Ran& ran = entries_[at_++];
+  const codec::EntryHeader& header = ran.asked->header;
+  ran.asked->builder.finish();
+  reader_.emplace(ran.asked->bytes);
+  OSTRAKA_ASSERT(reader_->header().has_value(), "an entry of this replica's own");
+  serial_ = header.first_serial;
+  done_upto_ = trial_->begin_entry(header.session, serial_, header.command_count);
+  ran.entry = std::make_unique<OpenEntry>();
+  ran.entry->header = header;
+  ran.entry->header.log_time = log_time_;
+  ran.entry->header.command_count = 0;
+  ran.entry->builder.begin(ran.entry->header);
+  return true;
+}
+
+base::Result<bool> ScriptRound::next_command() {
+  base::ByteView command;
+  while (!reader_.has_value() || !reader_->next(command).value_or(false)) {
+    if (!next_entry()) {
+      return false;
+    }
+  }
+  const bool executes = done_upto_.has_value() && serial_ > *done_upto_;
+  serial_ = serial_.next();
+  if (codec::is_only(command, codec::OpCode::run_script)) {
+    if (is_blind_) {
+      return false;
+    }
+    --scripts_left_;
+    if (executes) {
+      OSTRAKA_TRY(begin_script(command));
+    } else {
+      put({.code = codec::OpCode::touch});  // its stored answer is given again
+    }
+    return true;
+  }
+  is_blind_ = is_blind_ || (executes && scripts_left_ > 0 && codec::changes_claims(command));
+  if (executes && scripts_left_ > 0 && !is_blind_) {
+    results_.clear();
+    const base::Status tried = trial_->execute(command, results_);
+    if (!tried.has_value() && tried.error().code != base::ErrorCode::malformed) {
+      return std::unexpected(tried.error());
+    }
+  }
+  put(command);
+  return true;
+}
+
+base::Status ScriptRound::begin_script(base::ByteView command) {
+  codec::CommandReader reader(command);
+  codec::Operation script;
+  if (!reader.next(script).value_or(false)) {
+    put(command);
+    return {};
+  }
+  const bool is_cut = model::is_partitioned(script.keyspace);
+  OSTRAKA_ASSIGN(const bool admitted, is_cut ? admit(script) : true);
+  if (!admitted) {
+    return {};
+  }
+  const Options& options = env_.options;
+  view_ = std::make_unique<ScriptView>(
+      *trial_, log_time_,
+      options.request_bytes_max - std::min(options.entry_bytes_max, options.request_bytes_max / 2));
+  run_ = env_.runner.begin(script.keyspace, script.value, *view_);
+  writer_ = script.number;
+  run_began_ = env_.executor.now();
+  slices_ = 0;
+  ++env_.counters.scripts;
+  return run_script();
+}
+
+base::Result<bool> ScriptRound::admit(const codec::Operation& script) {
+  // The keys may have gone to another shard: a read in the log answers as that of any command.
+  const codec::Operation asks{
+      .code = codec::OpCode::exists, .keyspace = script.keyspace, .key = script.key};
+  results_.clear();
+  OSTRAKA_TRY(trial_->execute(codec::command_of({&asks, 1}), results_));
+  if (codec::is_sole_failure(results_, codec::Failure::wrong_shard)) {
+    put(asks);
+    return false;
+  }
+  if (codec::is_sole_failure(results_, codec::Failure::claimed)) {
+    put({.code = codec::OpCode::script_done, .flags = codec::kScriptMetClaim, .key = script.key});
+    over_ = true;  // the trial has counted its refusal in another way than the entry will
+    return false;
+  }
+  if ((script.flags & codec::kScriptFollows) == 0) {
+    return true;
+  }
+  const codec::Operation follows{.code = codec::OpCode::follows,
+                                 .keyspace = script.keyspace,
+                                 .flags = codec::kFollowsAnyKey,
+                                 .number = script.number2};
+  results_.clear();
+  OSTRAKA_TRY(trial_->execute(codec::command_of({&follows, 1}), results_));
+  if (codec::is_sole_failure(results_, codec::Failure::claimed)) {
+    put({.code = codec::OpCode::script_done, .flags = codec::kScriptFollows});
+    is_blind_ = true;  // the entry turns more away than the trial knows
+    return false;
+  }
+  return true;
+}
+
+// Its router has it run again, here or over shards.
+void ScriptRound::turn_away_script() {
+  const std::optional<std::string> claimed = view_->claimed();
+  run_.reset();
+  view_.reset();
+  put({.code = codec::OpCode::script_done,
+       .flags = claimed.has_value() ? codec::kScriptMetClaim : codec::kScriptSpreads,
+       .key = claimed.has_value() ? base::ByteView(*claimed) : base::ByteView()});
+  over_ = true;  // the trial has what it wrote until then
+}
+
+base::Status ScriptRound::run_script() {
+  if (std::exchange(killed_, false)) {
+    end_script("it was killed");
+    return {};
+  }
+  ++slices_;
+  const bool has_ended = run_->advance();
+  if (view_->error().has_value() && view_->error()->code == base::ErrorCode::conflict) {
+    turn_away_script();
+  } else if (!view_->barred().empty()) {
+    put(view_->barred());  // in the log the gate answers it as the whole script
+    run_.reset();
+    view_.reset();
+    over_ = true;
+  } else if (has_ended) {
+    return finish_script();
+  } else if (is_late()) {
+    end_script("it ran for too long");
+  }
+  return {};
+}
+
+// A slice is a millisecond or so: in the simulator no time passes while a script runs.
+bool ScriptRound::is_late() const {
+  const base::Duration ran = std::max(env_.executor.now() - run_began_, kTurn * slices_);
+  return ran >= (view_->has_written() ? env_.options.script_written_time_max
+                                      : env_.options.script_time_max);
+}
+
+base::Status ScriptRound::finish_script() {
+  if (const std::optional<base::Error>& error = view_->error(); error.has_value()) {
+    if (error->code != base::ErrorCode::too_large) {
+      return std::unexpected(*error);
+    }
+    end_script("it wrote more than an entry of the log takes");
+    return {};
+  }
+  const std::string answer = run_->take_answer();
+  run_.reset();
+  if (answer.size() + view_->effects().size() > env_.options.request_bytes_max) {
+    end_script("its answer is too large");
+    return {};
+  }
+  put({.code = codec::OpCode::script_done,
+       .number = writer_,
+       .key = answer,
+       .value = view_->effects()});
+  view_.reset();
+  return {};
+}
+
+void ScriptRound::end_script(base::ByteView why) {
+  ++env_.counters.scripts_ended;
+  run_.reset();
+  view_.reset();
+  put({.code = codec::OpCode::script_done, .flags = codec::kScriptEnded, .key = why});
+  over_ = true;
+}
+
+void ScriptRound::put(const codec::Operation& operation) {
+  codec::CommandBuilder builder;
+  builder.add(operation);
+  put(builder.take());
+}
+
+void ScriptRound::put(base::ByteView command) {
+  OpenEntry& entry = *entries_[at_ - 1].entry;
+  entry.add(command);
+  over_ = over_ || entry.bytes.size() >= env_.options.entry_bytes_max ||
+          env_.executor.now() - began_ >= kRound;
+}
+
+}  // namespace ostraka::replica

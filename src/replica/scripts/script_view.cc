@@ -1,0 +1,83 @@
+#include "replica/scripts/script_view.h"
+
+#include "codec/types/collection.h"
+#include "codec/command/operation.h"
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
+#include "model/shard.h"
+
+namespace ostraka::replica {
+namespace {
+
+struct Kind {
+  bool writes = false;
+  bool is_script = false;
+  bool is_about_all_shards = false;
+};
+
+base::Result<Kind> kind_of(base::ByteView command) {
+  Kind kind;
+  codec::CommandReader reader(command);
+  codec::Operation operation;
+  for (;;) {
+    OSTRAKA_ASSIGN(const bool more, reader.next(operation));
+    if (!more) {
+      return kind;
+    }
+    kind.writes = kind.writes || !codec::is_read(operation.code);
+    kind.is_about_all_shards |=
+        codec::is_about_many(operation.code) && model::is_partitioned(operation.keyspace);
+    kind.is_script = kind.is_script || operation.code == codec::OpCode::run_script ||
+                     operation.code == codec::OpCode::script_done;
+  }
+}
+
+// Every operation of the command failed, or a guard stopped it: nothing has changed.
+bool is_refused(base::ByteView results) {
+  codec::ResultReader reader(results);
+  codec::ResultValue value;
+  while (reader.next(value).value_or(false)) {
+    if (value.kind != codec::ValueKind::failure && value.kind != codec::ValueKind::aborted) {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+base::Status ScriptView::execute(base::ByteView command, std::string& results) {
+  if (error_.has_value()) {
+    return std::unexpected(*error_);
+  }
+  OSTRAKA_ASSIGN(const Kind kind, kind_of(command));
+  if (kind.is_script) {  // the log has no room for one in another one
+    codec::ResultWriter(results).failure(codec::Failure::bad_arguments);
+    return {};
+  }
+  const std::size_t before = results.size();
+  base::Status status = kind.is_about_all_shards ? base::fail(base::ErrorCode::conflict)
+                                                 : trial_.execute(command, results);
+  const base::ByteView answer = base::ByteView(results).substr(before);
+  if (codec::is_sole_failure(answer, codec::Failure::claimed)) {
+    claimed_ = codec::read_refusal(answer).value_or(codec::Refusal()).key;
+    status = base::fail(base::ErrorCode::conflict);
+  } else if (codec::is_sole_failure(answer, codec::Failure::wrong_shard)) {
+    status = base::fail(base::ErrorCode::conflict);
+  } else if (codec::is_sole_failure(answer, codec::Failure::gate_closed)) {
+    barred_ = command;
+    status = base::fail(base::ErrorCode::database_moves);
+  }
+  if (status.has_value() && kind.writes && !is_refused(answer)) {
+    codec::append_item(effects_, command);
+    if (effects_.size() > bytes_max_) {
+      status = base::fail(base::ErrorCode::too_large, "what the script writes");
+    }
+  }
+  if (!status.has_value()) {
+    error_ = status.error();
+  }
+  return status;
+}
+
+}  // namespace ostraka::replica

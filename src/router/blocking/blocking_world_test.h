@@ -1,0 +1,99 @@
+// A state machine whose keys are waited for, written by hand: what tests of waiting stand on.
+#pragma once
+
+#include "codec/types/collection.h"
+#include "codec/log/entry.h"
+#include "codec/command/operation.h"
+#include "engine_memory/engine_memory.h"
+#include "kv/state_machine.h"
+#include "sim_ports/sim_disk.h"
+#include "sim_ports/sim_executor.h"
+#include "sim_ports/sim_scheduler.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace ostraka::router::testing {
+
+inline constexpr model::KeyspaceId kWaitKeyspace{1};
+
+[[nodiscard]] inline std::string push_of(std::string_view key, std::uint32_t flags = 0) {
+  std::string items;
+  codec::append_item(items, "x");
+  codec::CommandBuilder command;
+  command.add({.code = codec::OpCode::list_push,
+               .keyspace = kWaitKeyspace,
+               .flags = flags,
+               .key = key,
+               .value = items});
+  return command.take();
+}
+
+class WaitedState final : private kv::ApplyListener {
+ public:
+  WaitedState() { EXPECT_TRUE(machine_.load().has_value()); }
+
+  [[nodiscard]] kv::StateMachine& machine() { return machine_; }
+  // Numbers of awaited keys that were written since the last call.
+  std::vector<std::uint64_t> take_written() { return std::exchange(written_, {}); }
+
+  void push(std::string_view key) {
+    std::string items;
+    codec::append_item(items, "x");
+    apply(
+        {.code = codec::OpCode::list_push, .keyspace = kWaitKeyspace, .key = key, .value = items});
+  }
+  void pop(std::string_view key) {
+    apply({.code = codec::OpCode::list_pop,
+           .keyspace = kWaitKeyspace,
+           .flags = codec::kElementAlone,
+           .key = key});
+  }
+  void set(std::string_view key) {
+    apply({.code = codec::OpCode::set, .keyspace = kWaitKeyspace, .key = key, .value = "v"});
+  }
+
+ private:
+  void apply(const codec::Operation& operation) {
+    codec::CommandBuilder command;
+    command.add(operation);
+    std::string payload;
+    codec::EntryBuilder builder(payload);
+    builder.begin({.type = codec::EntryType::commands,
+                   .session = {},
+                   .first_serial = {},
+                   .acknowledged = {},
+                   .log_time = base::WallTime::from_milliseconds(1)});
+    builder.add_command(command.take());
+    builder.finish();
+    const port::LogEntry entry{.meta = {.index = machine_.applied().next(), .term = model::Term(1)},
+                               .payload = base::Buffer::take(std::move(payload))};
+    EXPECT_TRUE(machine_.apply({&entry, 1}, *this).has_value());
+  }
+  void on_result(model::SessionId, model::Serial,
+                 const base::Result<base::ByteView>& results) override {
+    EXPECT_TRUE(results.has_value());
+  }
+  void on_state_hash(model::LogIndex, std::uint64_t) override {}
+  void on_awaited(const std::vector<std::uint64_t>& keys) override {
+    written_.insert(written_.end(), keys.begin(), keys.end());
+  }
+
+  sim_ports::SimScheduler scheduler_;
+  sim_ports::SimClock clock_;
+  sim_ports::SimExecutor executor_{scheduler_, clock_, 1};
+  sim_ports::SimDisk disk_;
+  std::unique_ptr<port::FileSystem> files_ = disk_.open_process();
+  std::unique_ptr<port::Engine> engine_ = engine_memory::open(*files_, executor_, {}).value();
+  kv::StateMachine machine_{
+      model::ShardId(1), *engine_, kv::SessionLimits(), {.write_behind_bytes = 0}};
+  std::vector<std::uint64_t> written_;
+};
+
+}  // namespace ostraka::router::testing

@@ -1,0 +1,138 @@
+#include "router/blocking/sharded_waits.h"
+
+#include "codec/cluster/position.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace ostraka::router {
+
+// The other parts stay until the whole leaves: one of them may yet have to tell of another type.
+void ShardedWaits::Part::on_turn(std::size_t key) {
+  whole->link.met_other_type = whole->link.met_other_type || link.met_other_type;
+  if (std::exchange(whole->link.waits, false)) {
+    whole->on_turn(keys[key]);  // which may be the end of this part
+  }
+}
+
+model::ShardId ShardedWaits::shard_of(const Wish& wish, std::size_t key) const {
+  const ShardMap& map = context_.map();
+  const model::KeyspaceRecord* keyspace = map.keyspace(wish.keyspace);
+  if (keyspace == nullptr) {
+    return {};
+  }
+  std::string position;
+  codec::append_position(position, keyspace->partition, wish.keys[key]);
+  const model::ShardRecord* shard = map.find(keyspace->id, position);
+  return shard == nullptr ? model::ShardId() : shard->id;
+}
+
+bool ShardedWaits::is_all_in(const Wish& wish, model::ShardId shard) const {
+  for (std::size_t key = 0; key < wish.keys.size(); ++key) {
+    if (shard_of(wish, key) != shard) {
+      return false;
+    }
+  }
+  return true;
+}
+
+void ShardedWaits::wait(Waiter& waiter) {
+  leave(waiter);
+  const model::ShardId shard = shard_of(waiter.wish, 0);
+  if (!shard.is_none() && is_all_in(waiter.wish, shard)) {
+    context_.routers.at(shard).wait(waiter);
+    waiter.link.shard = shard;
+  } else {
+    waiter.link = {.number = ++last_without_shard_, .shard = {}, .waits = true};
+    waiter.link.is_in_parts = wait_in_parts(waiter);
+  }
+  all_[{waiter.link.shard, waiter.link.number}] = &waiter;
+  if (waiter.link.shard.is_none() && !waiter.link.is_in_parts) {
+    context_.executor.post([alive = alive_] {
+      if (*alive != nullptr) {
+        (*alive)->call_lost();
+      }
+    });
+  }
+}
+
+bool ShardedWaits::wait_in_parts(Waiter& waiter) {
+  const Wish& wish = waiter.wish;
+  Parts parts;
+  for (std::size_t key = 0; key < wish.keys.size(); ++key) {
+    Part& part = parts[shard_of(wish, key)];
+    part.keys.push_back(key);
+    part.wish.keys.push_back(wish.keys[key]);
+    if (!wish.marks.empty()) {
+      part.wish.marks.push_back(wish.marks[key]);
+    }
+  }
+  if (parts.contains(model::ShardId())) {
+    return false;
+  }
+  for (auto& [shard, part] : parts_[waiter.link.number] = std::move(parts)) {
+    part.whole = &waiter;
+    part.wish.keyspace = wish.keyspace;
+    part.wish.type = wish.type;
+    part.wish.since = wish.since;
+    part.wish.is_new = wish.is_new;
+    context_.routers.at(shard).wait(part);
+  }
+  return true;
+}
+
+void ShardedWaits::leave(Waiter& waiter) {
+  const auto leave_shard = [this](model::ShardId shard, Waiter& leaving) {
+    if (NodeRouter* router = context_.routers.find(shard)) {
+      router->leave(leaving);
+    }
+  };
+  all_.erase({waiter.link.shard, waiter.link.number});
+  if (waiter.link.is_in_parts) {
+    auto parts = parts_.extract(waiter.link.number);
+    for (auto& [shard, part] : parts.mapped()) {
+      leave_shard(shard, part);
+    }
+  } else {
+    leave_shard(waiter.link.shard, waiter);
+  }
+  waiter.link = {};
+}
+
+bool ShardedWaits::has_moved(const Waiter& waiter) const {
+  if (!waiter.link.is_in_parts) {
+    return !is_all_in(waiter.wish, waiter.link.shard);
+  }
+  return !std::ranges::all_of(parts_.at(waiter.link.number), [this](const auto& part) {
+    return is_all_in(part.second.wish, part.first);
+  });
+}
+
+void ShardedWaits::on_map_changed() {
+  std::vector<Waiter*> moved;
+  for (const auto& [place, waiter] : all_) {
+    if (waiter->link.waits && has_moved(*waiter)) {
+      moved.push_back(waiter);
+    }
+  }
+  for (Waiter* waiter : moved) {
+    wait(*waiter);
+  }
+}
+
+void ShardedWaits::call_lost() {
+  std::vector<Waiter*> lost;
+  for (const auto& [place, waiter] : all_) {
+    if (place.first.is_none() && !waiter->link.is_in_parts &&
+        std::exchange(waiter->link.waits, false)) {
+      lost.push_back(waiter);
+    }
+  }
+  for (Waiter* waiter : lost) {
+    waiter->on_turn(0);
+  }
+}
+
+}  // namespace ostraka::router

@@ -1,0 +1,218 @@
+#include "router/blocking/wait_path.h"
+
+#include "router/forward/frames.h"
+#include "router/blocking/wait_frames.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::router {
+namespace {
+
+// A new leader calls nobody for so long: the nodes hear of it and say who waits. Shorter: somebody
+// may be served before another one who has waited longer.
+constexpr base::Duration kGathering = base::Duration::milliseconds(50);
+// A node that does not know the shard yet is told again after this.
+constexpr base::Duration kUnknownRetry = base::Duration::milliseconds(200);
+// Who waits longer is not told any more that a key has another type: it had none when it came.
+constexpr base::Duration kNewFor = base::Duration::seconds(1);
+
+}  // namespace
+
+WaitPath::WaitPath(Context& context, LeaderSide& others)
+    : context_(context), others_(others), room_([&context] { return context.shard.state(); }) {}
+
+void WaitPath::wait(Waiter& waiter) {
+  leave(waiter);
+  waiter.link.number = ++last_number_;
+  waiter.link.waits = true;
+  ++present_;
+  is_used_ = true;
+  waiting_.emplace(waiter.link.number, &waiter);
+  if (!tells_all_) {
+    add(waiter, context_.executor.now());
+  }
+  context_.request_flush();
+}
+
+void WaitPath::leave(Waiter& waiter) {
+  const std::uint64_t number = std::exchange(waiter.link.number, 0);
+  waiter.link.waits = false;
+  if (number == 0) {
+    return;
+  }
+  waiting_.erase(number);
+  --present_;
+  if (!tells_all_) {
+    add_wait(frame_, {.kind = WaitKind::leave, .number = number, .waited = {}, .wish = {}});
+  }
+  context_.request_flush();
+}
+
+void WaitPath::add(const Waiter& waiter, base::Instant now) {
+  const base::Duration waited = std::max(now - waiter.wish.since, base::Duration());
+  WaitRecord record{
+      .kind = WaitKind::enter, .number = waiter.link.number, .waited = waited, .wish = waiter.wish};
+  record.wish.is_new = waiter.wish.is_new && waited < kNewFor;
+  add_wait(frame_, record);
+}
+
+void WaitPath::restart_later() {
+  tells_all_ = true;
+  retry_at_ = context_.executor.now() + kUnknownRetry;
+  context_.request_flush();
+}
+
+void WaitPath::on_turn(std::uint64_t number, std::size_t key, bool is_other_type) {
+  const auto found = waiting_.find(number);
+  if (found == waiting_.end() || key >= found->second->wish.keys.size()) {
+    return;  // it has left meanwhile, and the leader is being told
+  }
+  Waiter& waiter = *found->second;
+  waiting_.erase(found);
+  waiter.link.waits = false;
+  waiter.link.met_other_type = is_other_type;
+  waiter.on_turn(key);
+}
+
+void WaitPath::on_request(model::NodeId from, base::ByteView body) {
+  base::Reader in(body);
+  in.u8();  // the kind of request
+  const base::Instant now = context_.executor.now();
+  is_used_ = true;
+  WaitRecord record;
+  while (next_wait(in, record).value_or(false)) {
+    const GuestId guest{.node = from, .number = record.number};
+    switch (record.kind) {
+      case WaitKind::enter:
+        record.wish.since = now - record.waited;
+        room_.enter(guest, record.wish);
+        record.wish = Wish();
+        break;
+      case WaitKind::leave:
+        room_.leave(guest);
+        break;
+      case WaitKind::leave_all:
+        room_.leave_all(from);
+        break;
+    }
+  }
+  context_.request_flush();
+}
+
+void WaitPath::on_disconnected(model::NodeId peer) {
+  if (has_guests()) {
+    room_.leave_all(peer);
+    context_.request_flush();  // one of them may have been called: it is the next one's turn
+  }
+}
+
+void WaitPath::on_written(const std::vector<std::uint64_t>& awaited) {
+  room_.on_written(awaited);
+  context_.request_flush();
+}
+
+void WaitPath::on_leadership(bool leads_here) {
+  room_.close();
+  if (leads_here) {
+    first_call_ = context_.executor.now() + kGathering;
+  }
+}
+
+void WaitPath::work(base::Instant now) {
+  follow_leader();
+  tell_leader(now);
+  call_next(now);
+  is_used_ = present_ > 0 || is_known_ || room_.size() > 0 || !frame_.empty();
+}
+
+void WaitPath::follow_leader() {
+  const Target target = context_.target();
+  if (target == target_) {
+    return;
+  }
+  const Target before = std::exchange(target_, target);
+  if (is_known_ && before.here) {
+    room_.leave_all(context_.options.self);
+  } else if (is_known_ && !before.node.is_none()) {
+    std::string goodbye;
+    begin_waits(goodbye);
+    add_wait(goodbye, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wish = {}});
+    // Not sent: the connection has broken, which says the same.
+    static_cast<void>(context_.transport.send_frame(before.node, peer::Channel::bulk,
+                                                    peer::FrameType::forward_request,
+                                                    context_.options.shard, goodbye));
+  }
+  is_known_ = false;
+  tells_all_ = true;
+  retry_at_ = base::Instant();
+}
+
+void WaitPath::tell_leader(base::Instant now) {
+  if (target_.node.is_none() || now < retry_at_) {
+    return;
+  }
+  if (!std::exchange(tells_all_, false)) {
+    send(now);
+    return;
+  }
+  frame_.clear();
+  if (is_known_) {
+    add_wait(frame_, {.kind = WaitKind::leave_all, .number = 0, .waited = {}, .wish = {}});
+  }
+  for (const auto& [number, waiter] : waiting_) {
+    add(*waiter, now);
+    if (frame_.size() >= context_.options.frame_bytes_max) {
+      send(now);
+    }
+    if (tells_all_) {
+      return;  // it was not sent
+    }
+  }
+  send(now);
+}
+
+void WaitPath::send(base::Instant now) {
+  if (frame_.empty()) {
+    return;
+  }
+  std::string body;
+  begin_waits(body);
+  body += frame_;
+  end_frame(frame_);
+  is_known_ = present_ > 0;
+  if (target_.here) {
+    on_request(context_.options.self, body);
+  } else if (!context_.transport.send_frame(target_.node, peer::Channel::bulk,
+                                            peer::FrameType::forward_request,
+                                            context_.options.shard, body)) {
+    is_known_ = true;  // of what was told before
+    tells_all_ = true;
+    retry_at_ = now + context_.options.retry_interval;
+  }
+}
+
+void WaitPath::call_next(base::Instant now) {
+  const bool leads = context_.shard.leads();
+  if (leads && !room_.is_open()) {
+    room_.open(first_call_);
+  } else if (!leads && room_.is_open()) {
+    room_.close();
+  }
+  for (const Turn& turn : room_.call_next(now)) {
+    if (turn.guest.node == context_.options.self) {
+      on_turn(turn.guest.number, turn.key, turn.is_other_type);
+    } else {
+      others_.tell_turn(turn);
+      context_.shard.expect_command();
+    }
+  }
+}
+
+base::Instant WaitPath::work_at(base::Instant now) const {
+  const bool tells = tells_all_ && !waiting_.empty() && !target_.node.is_none();
+  const base::Instant retry = tells && retry_at_ > now ? retry_at_ : base::Instant::never();
+  return std::min(retry, room_.wake_at());
+}
+
+}  // namespace ostraka::router

@@ -1,0 +1,81 @@
+// Reads of a client's session that a copy may answer: only one that has all that the session has
+// seen. docs/design/0023-sessions.md.
+#include "base/planted_bug.h"
+#include "router/forward/read_path.h"
+
+#include <algorithm>
+
+namespace ostraka::router {
+
+CopyState ReadPath::state_here() const {
+  const kv::StateMachine* const state = context_.shard.state();
+  return state == nullptr ? CopyState()
+                          : CopyState{.shard = context_.options.shard,
+                                      .term = state->applied_term(),
+                                      .index = state->applied()};
+}
+
+bool ReadPath::has_last_read(const SessionMark& mark) const {
+  if (mark.last_read.shard.is_none()) {
+    return false;
+  }
+  if (planted(base::PlantedBug::router_session_in_any_copy)) {
+    return mark.last_read.shard == context_.options.shard;
+  }
+  return state_here().has_reached(mark.last_read) ||
+         (planted(base::PlantedBug::router_session_of_one_shard) &&
+          mark.last_read.shard != context_.options.shard);
+}
+
+bool ReadPath::ask_for_session(ReadSlot& slot) {
+  const Consistency& wanted = slot.call->consistency;
+  const SessionMark& mark = *wanted.mark;
+  const base::Instant now = context_.executor.now();
+  if (now < mark.leader_until) {
+    slot.redirected = true;
+    return false;
+  }
+  if (!mark.binds_copies) {
+    return false;
+  }
+  const bool is_unbounded = wanted.kind == ConsistencyKind::stale;
+  if (has_last_read(mark)) {
+    slot.fresh_for.reset();
+    // A transaction that the session has seen elsewhere may be no more than staged here.
+    slot.heeds_claims = true;
+    ask_replica(slot,
+                is_unbounded ? replica::ReadKind::stale : replica::ReadKind::bounded_staleness);
+    return true;
+  }
+  const base::Duration since = std::max(now - mark.seen_by, base::Duration());
+  slot.fresh_for = mark.seen_by;
+  slot.max_staleness = is_unbounded ? since : std::min(since, wanted.max_staleness);
+  ask_replica(slot, replica::ReadKind::bounded_staleness);
+  return true;
+}
+
+bool ReadPath::takes_for_session(ReadSlot& slot) {
+  Consistency& wanted = slot.call->consistency;
+  SessionMark& mark = *wanted.mark;
+  if (slot.redirected) {
+    wanted.kind = ConsistencyKind::linearizable;
+  }
+  if (wanted.kind == ConsistencyKind::linearizable || !mark.binds_copies) {
+    return true;
+  }
+  // Other calls of a pipeline may have taken the session further while this one waited.
+  if (!has_last_read(mark) && !(slot.fresh_for.has_value() && mark.seen_by <= *slot.fresh_for)) {
+    return false;
+  }
+  // Not the present time: while nothing is written, a session needs no newer word of any leader.
+  if (const CopyState here = state_here(); here != noticed_) {
+    noticed_ = here;
+    noticed_at_ = context_.executor.now();
+  }
+  mark.seen_by = std::max(mark.seen_by, noticed_at_);
+  mark.last_read = noticed_;
+  wanted.is_marked = true;
+  return true;
+}
+
+}  // namespace ostraka::router

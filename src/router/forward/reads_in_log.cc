@@ -1,0 +1,45 @@
+#include "router/forward/reads_in_log.h"
+
+#include "codec/command/operation.h"
+
+namespace ostraka::router {
+namespace {
+
+// What the answers of those in flight may come to.
+constexpr std::size_t kAnswersMax = std::size_t{16} << 20;
+// Answers may become larger at any time: no more than two thousand are under way.
+constexpr std::size_t kAnswerMin = std::size_t{8} << 10;
+
+// One value, or a number. What gives many elements, or walks, waits for its turn.
+bool is_small(codec::OpCode code) {
+  using codec::OpCode;
+  constexpr OpCode kSmall[] = {
+      OpCode::get,           OpCode::exists,          OpCode::string_length, OpCode::get_range,
+      OpCode::deadline,      OpCode::log_time,        OpCode::type_of,       OpCode::encoding_of,
+      OpCode::element_count, OpCode::element_get,     OpCode::list_index,    OpCode::sorted_rank,
+      OpCode::get_bit,       OpCode::count_bits,      OpCode::find_bit,      OpCode::refuse,
+      OpCode::note,          OpCode::field_deadlines, OpCode::follows};
+  return std::ranges::find(kSmall, code) != std::end(kSmall);
+}
+
+}  // namespace
+
+bool ReadsInLog::takes(const Call& call) const {
+  if (call.consistency.kind != ConsistencyKind::linearizable ||
+      in_flight_ * std::max(largest_answer_, kAnswerMin) >= kAnswersMax) {
+    return false;
+  }
+  codec::CommandReader reader(call.command.view());
+  codec::Operation operation;
+  for (;;) {
+    const base::Result<bool> more = reader.next(operation);
+    if (!more.has_value() || (*more && !is_small(operation.code))) {
+      return false;
+    }
+    if (!*more) {
+      return true;
+    }
+  }
+}
+
+}  // namespace ostraka::router

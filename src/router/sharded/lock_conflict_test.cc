@@ -1,0 +1,103 @@
+// Pipelines of which one command meets the claim of a transaction: it goes again, what depends on
+// it goes behind it, and none of them ends in an error.
+#include "codec/txn/transaction.h"
+#include "router/cluster_world_test.h"
+#include "router/sharded/command_route.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace ostraka::router::testing {
+namespace {
+
+class TurnedAwayTest : public ClusterRouterTest {
+ protected:
+  static std::string claimed() {
+    std::string results;
+    codec::ResultWriter out(results);
+    codec::write_refusal({.refusals = 1, .key = "a"}, out);
+    return results;
+  }
+  // Another key of the second shard that a session cannot tell from `key` by its bit.
+  std::string twin_of(const std::string& key) {
+    RouteFinder finder;
+    const KeyBits bit = finder.find(router_->map(), set(key))->keys;
+    for (int i = 0;; ++i) {
+      std::string twin = "z" + std::to_string(i);
+      if (finder.find(router_->map(), set(twin))->keys == bit) {
+        return twin;
+      }
+    }
+  }
+};
+
+TEST_F(TurnedAwayTest, AReadOfAnotherKeyIsNotDoneAgain) {
+  const std::string twin = twin_of("a");
+  shards_[3].answer_reads = false;
+  Session& session = open();
+  const TestCall& first = submit(session, set("a"));
+  const TestCall& read = submit(session, get(twin), true);
+  submit(session, set(twin));
+  register_at(2);
+  answer(2, 1, claimed());
+  ASSERT_EQ(shards_[3].reads.size(), 1U);
+  shards_[3].reads.front()->complete(base::ByteView(text("old")));
+  register_at(3);
+  answer(3, 1, nil());
+  run(Duration::milliseconds(5));
+  answer(2, 2, nil());
+  EXPECT_EQ(read.text, text("old"));
+  EXPECT_EQ(first.text, nil());
+}
+
+TEST_F(TurnedAwayTest, WhatWaitsForARefusedWriteGoesBehindIt) {
+  const std::string both =
+      command_of({{.code = codec::OpCode::element_all, .keyspace = kRange, .key = "a"},
+                  {.code = codec::OpCode::get, .keyspace = kRange, .key = "b"}});
+  Session& session = open();
+  submit(session, set("a"));
+  const TestCall& read = submit(session, both, true);
+  submit(session, set("b"));
+  register_at(2);
+  answer(2, 1, claimed());
+  run(Duration::milliseconds(5));
+  EXPECT_EQ(given(2), (std::vector{set("a"), set("a")}));
+  answer(2, 2, nil());
+  run();
+  EXPECT_EQ(read.text, "read");
+  EXPECT_EQ(given(2).back(), set("b"));
+}
+
+TEST_F(TurnedAwayTest, AWriteWaitsForAReadThatWasRefused) {
+  shards_[2].answer_reads = false;
+  Session& session = open();
+  const TestCall& read = submit(session, get("a"), true);
+  submit(session, set("a"));
+  shards_[2].reads.back()->complete(base::ByteView(claimed()));
+  run(Duration::milliseconds(5));
+  EXPECT_TRUE(shards_[2].registered.empty());
+  ASSERT_EQ(shards_[2].reads.size(), 2U);
+  shards_[2].reads.back()->complete(base::ByteView(text("before")));
+  register_at(2);
+  EXPECT_EQ(read.text, text("before"));
+  EXPECT_EQ(given(2), std::vector{set("a")});
+}
+
+TEST_F(TurnedAwayTest, AScriptOfAnotherShardDoesNotOvertake) {
+  Session& session = open();
+  const TestCall& first = submit(session, set("a"));
+  submit(session,
+         command_of({{.code = codec::OpCode::run_script, .keyspace = kRange, .key = "z"}}));
+  register_at(2);
+  register_at(3);
+  answer(2, 1, claimed());
+  answer(3, 1, nil());
+  run(Duration::milliseconds(5));
+  answer(2, 2, nil());
+  EXPECT_EQ(first.text, nil());
+}
+
+}  // namespace
+}  // namespace ostraka::router::testing

@@ -1,0 +1,89 @@
+// Makes the pipelined writes of one connection visible in the order sent, also across shards.
+// docs/design/0031-pipeline-order.md.
+//
+// Invariant: a write to a keyspace with the pipeline order `connection` is in flight alone; later
+// calls wait here. Consecutive writes are combined into one command (write_run.h). Only these
+// overlap: consecutive reads, consecutive scripts of one shard, which that shard keeps in order,
+// and calls on other keyspaces. Threads: one reactor.
+#pragma once
+
+#include "base/result.h"
+#include "base/time.h"
+#include "router/sharded/write_run.h"
+#include "router/router.h"
+#include "router/sharded/session_services.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <list>
+#include <memory>
+#include <vector>
+
+namespace ostraka::router {
+
+class OrderedSession final : public Session {
+ public:
+  OrderedSession(std::unique_ptr<Session> inner, SessionServices& services);
+  ~OrderedSession() override;
+
+  void submit(Call& call) override;
+  [[nodiscard]] std::size_t in_flight() const override {
+    return inner_->in_flight() + queue_.size();
+  }
+
+ private:
+  enum class Kind : std::uint8_t { unordered, read, script, write };
+  // Calls of the same phase may be in flight together, except writes.
+  struct Phase {
+    Kind kind = Kind::unordered;
+    model::ShardId shard = {};  // of scripts
+    friend bool operator==(const Phase&, const Phase&) = default;
+  };
+  // Stands for one or more of the client's calls, so that their end is noticed here.
+  struct Proxy final : Call {
+    void complete(const base::Result<base::ByteView>& results) override {
+      owner->on_complete(*this, results);
+    }
+    OrderedSession* owner = nullptr;
+    std::list<Proxy>::iterator place;
+    Call* single = nullptr;
+    std::vector<QueuedCall> run;  // when `single` is null
+  };
+
+  static constexpr std::size_t kValuesAtFirst = 2;
+
+  [[nodiscard]] Phase phase_of(const Call& call);
+  [[nodiscard]] bool may_start(Phase phase);
+  [[nodiscard]] base::Instant deadline_of(const QueuedCall& queued) const;
+  void enqueue(Call& call);
+  void put_back(const QueuedCall& queued);
+  QueuedCall dequeue();
+  void advance_soon();
+  void advance();
+  Proxy& take_proxy();
+  void start_single(Call& call, base::Instant deadline);
+  void start_run(std::size_t length);
+  void on_complete(Proxy& proxy, const base::Result<base::ByteView>& results);
+  void end_run(const std::vector<QueuedCall>& run, const base::Result<base::ByteView>& results);
+  void fail_queued(const base::Error& error);
+
+  SessionServices& services_;
+  ShardedContext& context_;
+  std::deque<QueuedCall> queue_;
+  std::size_t queued_bytes_ = 0;
+  std::list<Proxy> active_;
+  std::list<Proxy> spare_;
+  Phase phase_;                 // of the active proxies
+  bool has_unwatched_ = false;  // calls that were passed on without a proxy may be in flight
+  bool is_advance_due_ = false;
+  base::Instant succeeded_at_;  // when a call last got its results
+  // Why the last call failed, if that can be said of the calls that waited for it.
+  base::ErrorCode delay_cause_ = base::ErrorCode::busy;
+  std::size_t values_max_ = kValuesAtFirst;  // of the next run; grows while results are small
+  // Null once the session ends. Outlived by closures.
+  std::shared_ptr<OrderedSession*> alive_ = std::make_shared<OrderedSession*>(this);
+  std::unique_ptr<Session> inner_;
+};
+
+}  // namespace ostraka::router

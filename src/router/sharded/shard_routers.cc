@@ -1,0 +1,238 @@
+#include "router/sharded/shard_routers.h"
+
+#include "base/assert.h"
+
+#include <algorithm>
+#include <charconv>
+#include <limits>
+#include <utility>
+
+namespace ostraka::router {
+
+namespace {
+
+// Shorter: a shard that is used now and then is registered with again and again.
+constexpr base::Duration kIdleMax = base::Duration::seconds(300);
+// A shard that is merged or removed answers what reached it before. Shorter: more of it ends as
+// unknown; longer: a client waits for an answer that nobody will give.
+constexpr base::Duration kEndingMax = base::Duration::seconds(1);
+
+void add(RouterCounters& sum, const RouterCounters& more) {
+  sum.writes += more.writes;
+  sum.reads += more.reads;
+  sum.busy += more.busy;
+  sum.forwarded += more.forwarded;
+  sum.served += more.served;
+  sum.resends += more.resends;
+  sum.registrations += more.registrations;
+  sum.unknown_outcomes += more.unknown_outcomes;
+  sum.expired_retries += more.expired_retries;
+  sum.deadlines += more.deadlines;
+}
+
+std::optional<base::ChoicePolicy> policy_of(model::ReadSpread reads) {
+  switch (reads) {
+    case model::ReadSpread::near:
+      return std::nullopt;
+    case model::ReadSpread::round_robin:
+      return base::ChoicePolicy::round_robin;
+    case model::ReadSpread::weighted:
+      return base::ChoicePolicy::weighted_round_robin;
+    case model::ReadSpread::random:
+      return base::ChoicePolicy::random;
+    case model::ReadSpread::least_connections:
+      return base::ChoicePolicy::least_connections;
+    case model::ReadSpread::weighted_least_connections:
+      return base::ChoicePolicy::weighted_least_connections;
+    case model::ReadSpread::source:
+      return base::ChoicePolicy::source_hash;
+    case model::ReadSpread::latency:
+      return base::ChoicePolicy::two_by_latency;
+  }
+  return std::nullopt;
+}
+
+// The label `weight` of a node, 1 to 1000; 1 when there is none.
+std::uint32_t weight_of(const ShardMap& map, model::NodeId node) {
+  constexpr std::uint32_t kWeightMax = 1'000;
+  const std::vector<model::NodeRecord>& nodes = map.directory().nodes;
+  const auto at = std::ranges::find(nodes, node, &model::NodeRecord::id);
+  const auto label = at == nodes.end() ? decltype(at->labels.end()){} : at->labels.find("weight");
+  if (at == nodes.end() || label == at->labels.end()) {
+    return 1;
+  }
+  std::uint32_t weight = 0;
+  const std::string& text = label->second;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), weight);
+  return error == std::errc() && end == text.data() + text.size()
+             ? std::clamp<std::uint32_t>(weight, 1, kWeightMax)
+             : 1;
+}
+
+RouterOptions for_others(RouterOptions options) {
+  constexpr std::size_t kNoBound = std::numeric_limits<std::size_t>::max() / 2;
+  options.session_bytes_max = kNoBound;
+  options.session_calls_max = kNoBound;
+  options.node_bytes_max = kNoBound;
+  options.node_calls_max = kNoBound;
+  options.register_early = false;
+  return options;
+}
+
+}  // namespace
+
+ShardRouters::ShardRouters(port::Executor& executor, ShardAccess& shards,
+                           peer::Transport& transport, const RouterOptions& options)
+    : executor_(executor),
+      shards_(shards),
+      transport_(transport),
+      options_(for_others(options)),
+      seeds_(base::Prng(options.seed).fork()),
+      timer_(executor.make_timer([this] { tidy(); })) {}
+
+NodeRouter* ShardRouters::find(model::ShardId shard) {
+  const auto found = entries_.find(shard);
+  if (found == entries_.end()) {
+    return nullptr;
+  }
+  return found->second.router.get();
+}
+
+ShardEntry& ShardRouters::entry(model::ShardId shard) {
+  const auto [place, is_new] = entries_.try_emplace(shard);
+  ShardEntry& entry = place->second;
+  entry.used = true;
+  if (is_new) {
+    RouterOptions options = options_;
+    options.shard = shard;
+    options.seed = seeds_.next();
+    entry.router = std::make_unique<NodeRouter>(executor_, shards_.at(shard), transport_, options);
+    spread_reads(shard, *entry.router);
+    if (look_at_ == base::Instant::never()) {  // arm() goes through all entries
+      arm();
+    }
+  }
+  return entry;
+}
+
+std::unique_ptr<Branch> ShardRouters::take_branch(model::ShardId shard) {
+  ShardEntry& from = entry(shard);
+  ++from.taken;
+  if (!from.idle.empty()) {
+    std::unique_ptr<Branch> branch = std::move(from.idle.back());
+    from.idle.pop_back();
+    return branch;
+  }
+  auto branch = std::make_unique<Branch>();
+  branch->shard = shard;
+  branch->entry = &from;
+  branch->session = from.router->open_session();
+  return branch;
+}
+
+void ShardRouters::give_back(std::unique_ptr<Branch> branch) {
+  OSTRAKA_ASSERT(branch->calls == 0, "something is in flight");
+  ShardEntry& entry = *branch->entry;
+  --entry.taken;
+  if (branch->session != nullptr) {  // else its connection has ended
+    entry.idle.push_back(std::move(branch));
+  }
+}
+
+void ShardRouters::set_copies(const ShardMap& now) {
+  map_ = &now;
+  for (auto& [shard, entry] : entries_) {
+    spread_reads(shard, *entry.router);
+  }
+}
+
+const model::ShardRecord* ShardRouters::record_of(model::ShardId shard) const {
+  return map_ == nullptr ? nullptr : map_->shard(shard);
+}
+
+void ShardRouters::spread_reads(model::ShardId shard, NodeRouter& router) const {
+  const model::ShardRecord* record = record_of(shard);
+  const model::KeyspaceRecord* keyspace =
+      record == nullptr ? nullptr : map_->keyspace(record->bounds.keyspace);
+  const std::optional<base::ChoicePolicy> policy =
+      keyspace == nullptr ? std::nullopt : policy_of(keyspace->reads);
+  std::vector<base::ReplicaWeight> replicas;
+  if (policy.has_value()) {
+    for (const model::Holder& holder : record->holders) {
+      replicas.push_back({.id = holder.node.value(), .weight = weight_of(*map_, holder.node)});
+    }
+  }
+  router.spread_reads(policy, std::move(replicas));
+  router.read_at(record != nullptr && record->appointment ? record->appointment->tail()
+                                                          : model::NodeId{});
+}
+
+void ShardRouters::set_map(const ShardMap& before, const ShardMap& now) {
+  for (auto& [shard, entry] : entries_) {
+    if (now.shard(shard) != nullptr) {
+      entry.ends = base::Instant::never();
+    } else if (before.shard(shard) != nullptr) {
+      entry.ends = executor_.now() + kEndingMax;
+    }
+  }
+  arm();
+}
+
+void ShardRouters::arm() {
+  if (!entries_.empty() && look_at_ == base::Instant::never()) {
+    look_at_ = executor_.now() + kIdleMax;
+  }
+  base::Instant at = look_at_;
+  for (const auto& [shard, entry] : entries_) {
+    at = std::min(at, entry.ends);
+  }
+  timer_->arm(at);
+}
+
+void ShardRouters::tidy() {
+  const base::Instant now = executor_.now();
+  const bool looks = now >= look_at_;
+  for (auto place = entries_.begin(); place != entries_.end();) {
+    ShardEntry& entry = place->second;
+    if (now >= entry.ends || (looks && is_unused(entry))) {
+      end(entry);
+      place = entries_.erase(place);
+      continue;
+    }
+    if (looks) {
+      entry.used = false;
+      entry.idle.clear();  // as many as there were calls at once
+    }
+    ++place;
+  }
+  look_at_ = looks ? base::Instant::never() : look_at_;
+  arm();
+}
+
+bool ShardRouters::is_unused(const ShardEntry& entry) {
+  const RouterStatus status = entry.router->status();
+  return !entry.used && status.calls_in_flight == 0 && status.window_calls == 0 &&
+         status.waiters == 0;
+}
+
+void ShardRouters::end(ShardEntry& entry) {
+  entry.router->stop();
+  OSTRAKA_ASSERT(entry.taken == 0, "a call outlived its router");
+  add(ended_, entry.router->status().counters);
+}
+
+void ShardRouters::stop() {
+  timer_->disarm();
+  for_each([](NodeRouter& router) { router.stop(); });
+}
+
+void ShardRouters::add_to(RouterStatus& status) const {
+  add(status.counters, ended_);
+  for (const auto& [shard, entry] : entries_) {
+    const RouterStatus more = entry.router->status();
+    status.window_calls += more.window_calls;
+    add(status.counters, more.counters);
+  }
+}
+
+}  // namespace ostraka::router

@@ -1,0 +1,479 @@
+#include "router/sharded/sharded_session.h"
+
+#include "base/assert.h"
+#include "base/planted_bug.h"
+#include "codec/types/collection.h"
+#include "codec/command/result_value.h"
+#include "codec/txn/transaction.h"
+#include "router/sharded/commit_wait.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::router {
+
+namespace {
+
+// A shard that says so twice may be behind the map, not in front of it: it is given more time.
+constexpr std::uint32_t kPauseDoublingsMax = 4;
+// Most claims are gone within a round of the log: so often a call is simply sent again.
+constexpr std::uint32_t kPlainTries = 2;
+constexpr std::uint32_t kClaimedDoublingsMax = 5;
+constexpr base::Duration kClaimedPause = base::Duration::microseconds(500);
+
+bool is_wrong_shard(const base::Result<base::ByteView>& results) {
+  return results.has_value() && codec::is_sole_failure(*results, codec::Failure::wrong_shard);
+}
+
+bool may_be_done(const base::Result<base::ByteView>& results) {
+  return results.has_value() ||
+         base::certainty_of(results.error().code) == base::Certainty::indefinite;
+}
+
+// Reads that any copy may answer are of no one moment anyway, unless one operation needs several
+// keys, or a session must not see an effect without its cause.
+bool needs_transaction(const Call& call, const CommandRoute& route) {
+  if (route.walks) {
+    return route.wants_all ||
+           (!call.read_only && !planted(base::PlantedBug::router_flush_by_shard));
+  }
+  if (!call.read_only || call.consistency.kind == ConsistencyKind::linearizable ||
+      call.consistency.mark != nullptr || mixes_keyspaces(call.command.view())) {
+    return true;
+  }
+  codec::CommandReader reader(call.command.view());
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    if (codec::has_key_list(operation.code)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// Whether an earlier call that may share a key has come back because its keys moved. A read that
+// was answered meanwhile is repeated behind it; otherwise that call would have to fail.
+bool has_passed_returned_call(const RoutedCall& read) {
+  for (const RoutedCall* call = read.earlier; call != nullptr; call = call->earlier) {
+    if (call->holds_up() && !call->was_turned_away && call->run == nullptr &&
+        (call->keys & read.keys) != 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
+void note_refusal(ShardCall& part, const codec::Refusal& refusal) {
+  RoutedCall& routed = *part.of;
+  ShardEntry& entry = *part.branch->entry;
+  entry.refusals = std::max(entry.refusals, refusal.refusals);
+  if (refusal.is_of_follower) {
+    return;
+  }
+  ++routed.claims_met;
+  // A walk has no keys to queue for. It waits for what was staged before it came, and no longer.
+  if (!routed.walks) {
+    routed.runs_alone = routed.claims_met > kPlainTries;
+  } else if (routed.call->read_only && routed.scattered == nullptr &&
+             (!routed.horizon.has_value() || routed.horizon->map_number != routed.map_number)) {
+    routed.horizon = {.map_number = routed.map_number, .version = refusal.version};
+  }
+}
+
+// Of a read: it is done again behind what it should have seen.
+bool has_passed_another(const RoutedCall& routed) {
+  for (const RoutedCall* call = routed.earlier; call != nullptr; call = call->earlier) {
+    if (call->was_turned_away && call->shard == routed.shard && (call->keys & routed.keys) != 0) {
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+void ShardCall::complete(const base::Result<base::ByteView>& results) {
+  of->session->on_answer(*this, results);
+}
+
+ShardedSession::~ShardedSession() {
+  ending_ = true;
+  if (walk_ != nullptr) {
+    walk_->session_lives = false;
+  }
+  context_.forget(*this);
+  pipelines_.close();
+  while (first_ != nullptr) {
+    if (first_->run != nullptr) {
+      first_->run->abandon();
+      first_->sent = false;
+    }
+    finish(*first_, base::fail(base::ErrorCode::cancelled));
+  }
+}
+
+bool ShardedSession::fits(std::size_t bytes) const {
+  const RouterOptions& options = context_.options;
+  const RouterLoad& load = context_.load;
+  const bool here = calls_ == 0 || (bytes_ + bytes <= options.session_bytes_max &&
+                                    calls_ < options.session_calls_max);
+  const bool node = load.calls == 0 || (load.bytes + bytes <= options.node_bytes_max &&
+                                        load.calls < options.node_calls_max);
+  return here && node;
+}
+
+void ShardedSession::submit(Call& call) {
+  if (ending_ || context_.stopped() || !fits(call.command.size())) {
+    ++context_.counters.busy;
+    call.complete(base::fail(ending_              ? base::ErrorCode::cancelled
+                             : context_.stopped() ? base::ErrorCode::shutting_down
+                                                  : base::ErrorCode::busy));
+    return;
+  }
+  RoutedCall& routed = context_.take_call();
+  link(routed, call);
+  if (calls_ == 1) {
+    map_number_ = context_.map_number();
+    pipelines_.open_window();
+  }
+  const bool waits = context_.map().has_commit_waits() && begin_commit_wait(routed);
+  start(routed, /*in_turn=*/!waits && is_settled());
+}
+
+bool ShardedSession::begin_commit_wait(RoutedCall& routed) {
+  const Call& call = *routed.call;
+  if (call.read_only || planted(base::PlantedBug::router_write_does_not_wait)) {
+    return false;
+  }
+  const base::Instant now = context_.executor.now();
+  routed.began = std::min(call.began, now);
+  routed.commit_wait_ends = *routed.began + commit_wait_of(context_.map(), call.command.view());
+  return routed.commit_wait_ends > now;
+}
+
+// Nothing waits, and nothing in flight is where the map would not send it now.
+bool ShardedSession::is_settled() const {
+  return (waiting_ + holding_up_ == 0 && map_number_ == context_.map_number()) ||
+         planted(base::PlantedBug::router_overtake_moved);
+}
+
+void ShardedSession::start(RoutedCall& routed, bool in_turn) {
+  routed.map_number = context_.map_number();
+  const base::Result<CommandRoute> route =
+      context_.finder.find(context_.map(), routed.call->command.view());
+  if (!route.has_value()) {
+    fail(routed, route.error());
+    return;
+  }
+  routed.keys = route->keys;
+  routed.shard = route->shard;
+  routed.walks = route->walks;
+  if (route->several && routed.scattered == nullptr && needs_transaction(*routed.call, *route) &&
+      services_.has_transactions()) {
+    routed.runs_alone = true;
+  }
+  if (!routed.runs_alone && (route->several || (route->draws && routed.call->read_only))) {
+    if (const base::Status status = scatter(routed); !status.has_value()) {
+      finish(routed, std::unexpected(status.error()));
+      return;
+    }
+  }
+  if (!in_turn || is_held_back(routed)) {
+    wait(routed);
+    return;
+  }
+  routed.was_turned_away = false;
+  if (routed.runs_alone) {
+    run_alone(routed);
+  } else if (routed.scattered != nullptr) {
+    send_pieces(routed);
+  } else {
+    routed.sent = true;
+    ask(routed.whole, route->shard, routed.call->command);
+  }
+}
+
+// The map does not tell where its keys are: perhaps the next one does.
+void ShardedSession::fail(RoutedCall& routed, const base::Error& error) {
+  if (base::is_retryable(error.code)) {
+    come_back(routed);
+  } else {
+    end(routed, error);
+  }
+}
+
+// May answer at once.
+void ShardedSession::ask(ShardCall& part, model::ShardId shard, base::Buffer command) {
+  const Call& call = *part.of->call;
+  Branch& branch = pipelines_.branch_to(shard);
+  part.command = pipelines_.keep_order(branch, *part.of, std::move(command));
+  ++branch.calls;
+  part.branch = &branch;
+  part.read_only = call.read_only;
+  // A copy here that may be old can be older than the cut: the leader knows.
+  part.consistency = part.of->returns == 0 ? call.consistency : Consistency{};
+  part.deadline = call.deadline;
+  branch.session->submit(part);
+}
+
+void ShardedSession::wait(RoutedCall& routed) {
+  if (!routed.waiting) {
+    routed.waiting = true;
+    ++waiting_;
+  }
+  if (walk_ != nullptr) {
+    walk_->blocked |= routed.keys;
+  }
+  context_.attend(*this);
+}
+
+// The map is old, or the shard is: again by the next map, or after a pause.
+void ShardedSession::come_back(RoutedCall& routed) {
+  routed.returned = true;
+  const std::int64_t pause = std::int64_t{1} << std::min(routed.returns, kPauseDoublingsMax);
+  ++routed.returns;
+  routed.retry_at = context_.executor.now() + context_.options.retry_interval * pause;
+  wait(routed);
+}
+
+// Certainly not done, and another shard or another router of the same one may do it.
+bool ShardedSession::has_come_back(const base::Result<base::ByteView>& results) const {
+  const bool router_ended =
+      !results.has_value() && results.error().code == base::ErrorCode::shutting_down;
+  return !ending_ && !context_.stopped() && (router_ended || is_wrong_shard(results));
+}
+
+void ShardedSession::on_answer(ShardCall& part, const base::Result<base::ByteView>& results) {
+  RoutedCall& routed = *part.of;
+  const base::Buffer command = std::exchange(part.command, base::Buffer());
+  const bool turned_away = is_turned_away(part, results);
+  routed.was_turned_away |= turned_away;
+  if (!turned_away) {
+    pipelines_.grow_window();
+  }
+  pipelines_.release(*part.branch);
+  const bool has_retries = waiting_ + holding_up_ > 0;
+  const bool comes_back =
+      has_come_back(results) || (has_retries && routed.call->read_only && !ending_ &&
+                                 may_be_done(results) && has_passed_returned_call(routed));
+  if (has_retries && may_be_done(results) && !comes_back && !turned_away) {
+    mark_overtaken(routed, command.view());
+  }
+  if (routed.scattered != nullptr) {
+    on_piece(part, results, turned_away || comes_back);
+    return;
+  }
+  routed.sent = false;
+  if (turned_away) {
+    turn_back(routed);
+  } else if (comes_back) {
+    come_back(routed);
+  } else {
+    if (part.consistency.mark != nullptr) [[unlikely]] {
+      routed.call->consistency = part.consistency;
+    }
+    finish(routed, results);
+  }
+}
+
+// The shard got the keys between two calls that were on their way to it: the first one came back,
+// this one, or what it asked of that shard, did not. Done now, the first would come second.
+void ShardedSession::mark_overtaken(const RoutedCall& done, base::ByteView command) {
+  if (planted(base::PlantedBug::router_overtake_moved)) {
+    return;
+  }
+  for (RoutedCall* call = done.earlier; call != nullptr; call = call->earlier) {
+    // Where nothing has moved, two shards have no key in common that a command names.
+    const bool is_elsewhere =
+        call->was_turned_away && call->map_number == done.map_number && call->shard != done.shard;
+    if (!call->holds_up() || (call->keys & done.keys) == 0 || is_elsewhere) {
+      continue;
+    }
+    const std::string rest =
+        call->scattered == nullptr ? std::string() : call->scattered->scatter->rest();
+    call->overtaken |= have_common_key(
+        call->scattered == nullptr ? call->call->command.view() : base::ByteView(rest), command);
+  }
+}
+
+void ShardedSession::finish(RoutedCall& routed, const base::Result<base::ByteView>& results) {
+  Call& call = *routed.call;
+  unlink(routed);
+  context_.give_back(routed);
+  if (waiting_ > 0 && !ending_) {
+    context_.attend(*this);
+  }
+  call.complete(results);
+}
+
+void ShardedSession::link(RoutedCall& routed, Call& call) {
+  routed.call = &call;
+  routed.session = this;
+  routed.earlier = last_;
+  (last_ == nullptr ? first_ : last_->later) = &routed;
+  last_ = &routed;
+  const std::size_t size = call.command.size();
+  ++calls_;
+  bytes_ += size;
+  ++context_.load.calls;
+  context_.load.bytes += size;
+}
+
+// Out of every list, and as new.
+void ShardedSession::unlink(RoutedCall& routed) {
+  OSTRAKA_ASSERT(!routed.sent, "a shard still has it");
+  if (walk_ != nullptr && walk_->next == &routed) {
+    walk_->next = routed.later;
+  }
+  (routed.earlier == nullptr ? first_ : routed.earlier->later) = routed.later;
+  (routed.later == nullptr ? last_ : routed.later->earlier) = routed.earlier;
+  const std::size_t size = routed.call->command.size();
+  --calls_;
+  bytes_ -= size;
+  --context_.load.calls;
+  context_.load.bytes -= size + (routed.scattered == nullptr ? 0 : routed.scattered->answer_bytes);
+  waiting_ -= routed.waiting ? 1 : 0;
+  routed.renew();
+}
+
+bool ShardedSession::is_turned_away(ShardCall& part, const base::Result<base::ByteView>& results) {
+  RoutedCall& routed = *part.of;
+  if (ending_ || !results.has_value()) {
+    return false;
+  }
+  if (codec::is_sole_failure(*results, codec::Failure::several_shards)) {
+    routed.spreads = true;
+    routed.runs_alone = true;
+  } else if (codec::is_sole_failure(*results, codec::Failure::claimed)) {
+    note_refusal(part, codec::read_refusal(*results).value_or(codec::Refusal()));
+  } else {
+    return routed.call->read_only && waiting_ + holding_up_ > 0 && has_passed_another(routed);
+  }
+  ++context_.counters.turned_away;
+  pipelines_.on_refusal(*part.branch);
+  return true;
+}
+
+void ShardedSession::turn_back(RoutedCall& routed) {
+  routed.returned = true;
+  routed.retry_at = context_.executor.now();
+  if (routed.claims_met > 0 && !routed.runs_alone) {
+    routed.retry_at =
+        routed.retry_at +
+        kClaimedPause * (std::int64_t{1} << std::min(routed.claims_met - 1, kClaimedDoublingsMax));
+  }
+  wait(routed);
+}
+
+bool ShardedSession::is_held_back(const RoutedCall& routed) const {
+  if (routed.runs_alone) {
+    return first_ != &routed && (walk_ == nullptr || (walk_->earlier & routed.keys) != 0);
+  }
+  return pipelines_.is_full(routed.shard);
+}
+
+void ShardedSession::run_alone(RoutedCall& routed) {
+  routed.sent = true;
+  ++holding_up_;
+  if (walk_ != nullptr) {
+    walk_->blocked |= routed.keys;
+  }
+  routed.run = services_.transactions.make_command_transaction(
+      routed, [this, &routed](const Answer& answer) {
+        routed.sent = false;
+        --holding_up_;
+        finish(routed, view_of(answer));
+      });
+  routed.run->start();
+}
+
+base::Instant ShardedSession::advance(base::Instant now) {
+  Walk walk{.next = first_};
+  walk_ = &walk;
+  note_sent_behind();
+  base::Instant wake_at = base::Instant::never();
+  bool all_by_this_map = true;
+  while (walk.next != nullptr) {
+    RoutedCall& routed = *walk.next;
+    walk.next = routed.later;
+    if (routed.sent) {
+      const bool by_this_map = routed.map_number == context_.map_number();
+      all_by_this_map &= by_this_map;
+      if (!by_this_map || routed.holds_up()) {  // it may go again
+        walk.blocked |= routed.keys;
+      }
+      walk.earlier |= routed.keys;
+      continue;
+    }
+    const KeyBits keys = routed.keys;  // it may be gone in a moment
+    if (const std::optional<base::Error> reason = reason_to_end(routed, now)) {
+      end(routed, *reason);
+    } else if (now < routed.commit_wait_ends) {
+      walk.blocked |= routed.keys;
+      wake_at = std::min(wake_at, routed.commit_wait_ends);
+    } else if (must_wait(routed, now)) {
+      walk.blocked |= routed.keys;
+      wake_at = std::min(wake_at, routed.call->deadline);
+      if (routed.returned && routed.retry_at > now) {
+        wake_at = std::min(wake_at, routed.retry_at);
+      }
+    } else {
+      --waiting_;
+      routed.waiting = false;
+      routed.returned = false;
+      start(routed, /*in_turn=*/true);
+    }
+    if (!walk.session_lives) {
+      return base::Instant::never();
+    }
+    walk.earlier |= keys;
+  }
+  walk_ = nullptr;
+  if (all_by_this_map) {
+    map_number_ = context_.map_number();
+  }
+  return wake_at;
+}
+
+void ShardedSession::note_sent_behind() {
+  KeyBits sent = 0;
+  for (RoutedCall* call = last_; call != nullptr; call = call->earlier) {
+    call->sent_behind = sent;
+    sent |= call->sent ? call->keys : 0;
+  }
+}
+
+bool ShardedSession::must_wait(const RoutedCall& routed, base::Instant now) const {
+  if (planted(base::PlantedBug::router_overtake_moved)) {
+    return routed.returned && now < routed.retry_at;
+  }
+  if ((routed.keys & walk_->blocked) != 0 || is_held_back(routed)) {
+    return true;
+  }
+  // What was sent behind it is likely to come back, too. If it is done instead, this one must not.
+  const bool by_same_map = routed.map_number == context_.map_number();
+  return routed.returned &&
+         ((routed.keys & routed.sent_behind) != 0 || (by_same_map && now < routed.retry_at));
+}
+
+std::optional<base::Error> ShardedSession::reason_to_end(const RoutedCall& routed,
+                                                         base::Instant now) const {
+  if (context_.stopped()) {
+    return base::Error{base::ErrorCode::shutting_down, {}};
+  }
+  if (routed.overtaken) {
+    return base::Error{base::ErrorCode::stale_epoch,
+                       "its keys moved, and a later command on them was done"};
+  }
+  if (now >= routed.call->deadline) {
+    ++context_.counters.deadlines;
+    if (routed.was_turned_away) {
+      return base::Error{base::ErrorCode::conflict, "its keys were claimed until its deadline"};
+    }
+    return base::Error{base::ErrorCode::stale_epoch,
+                       routed.returned ? "no shard had its keys before the deadline"
+                                       : "it waited for an earlier command until its deadline"};
+  }
+  return std::nullopt;
+}
+
+}  // namespace ostraka::router

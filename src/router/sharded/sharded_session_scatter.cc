@@ -1,0 +1,117 @@
+// Calls that several shards have a part in.
+#include "router/sharded/sharded_session.h"
+
+#include <utility>
+
+namespace ostraka::router {
+
+base::Status ShardedSession::scatter(RoutedCall& routed) {
+  if (routed.scattered != nullptr) {
+    return {};  // goes on with what has no answer yet
+  }
+  OSTRAKA_ASSIGN(std::unique_ptr<Scatter> scatter,
+                 make_scatter(routed.call->command.view(), routed.call->read_only));
+  routed.scattered = std::make_unique<Scattered>();
+  routed.scattered->scatter = std::move(scatter);
+  return {};
+}
+
+void ShardedSession::send_pieces(RoutedCall& routed) {
+  Scattered& scattered = *routed.scattered;
+  base::Result<std::vector<Piece>> pieces =
+      scattered.scatter->next_pieces(context_.map(), context_.finder);
+  if (!pieces.has_value()) {
+    fail(routed, pieces.error());
+    return;
+  }
+  if (pieces->empty()) {
+    finish(routed, base::ByteView(scattered.scatter->results()));
+    return;
+  }
+  scattered.calls.clear();
+  scattered.open = pieces->size();
+  routed.sent = true;
+  // A shard that turns out to be smaller than the map says is emptied once more, perhaps with keys
+  // that came from its neighbour: nothing of this connection may be there by then.
+  if (!routed.call->read_only) {
+    hold_up(routed);
+  }
+  // The last answer may come at once and end the call: nothing of it is used behind that.
+  for (Piece& piece : *pieces) {
+    ShardCall& part = scattered.calls.emplace_back();
+    part.of = &routed;
+    part.piece = std::move(piece);
+    ask(part, part.piece.shard, base::Buffer::take(std::move(part.piece.command)));
+  }
+}
+
+void ShardedSession::hold_up(RoutedCall& routed) {
+  holding_up_ += routed.scattered->holds_up ? 0 : 1;
+  routed.scattered->holds_up = true;
+  if (walk_ != nullptr) {
+    walk_->blocked |= routed.keys;
+  }
+}
+
+void ShardedSession::on_piece(ShardCall& part, const base::Result<base::ByteView>& results,
+                              bool goes_again) {
+  RoutedCall& routed = *part.of;
+  Scattered& scattered = *routed.scattered;
+  base::Status status;
+  if (goes_again) {
+    scattered.returned = true;
+    hold_up(routed);
+  } else if (!results.has_value()) {
+    status = std::unexpected(results.error());
+  } else {
+    status = scattered.scatter->take(part.piece, *results);
+    scattered.answer_bytes += results->size();
+    context_.load.bytes += results->size();
+    if (context_.load.bytes > context_.options.node_bytes_max && context_.load.calls > 1) {
+      status = base::fail(base::ErrorCode::busy, "answers of several shards wait for each other");
+    }
+  }
+  if (!status.has_value() && !scattered.error.has_value()) {
+    scattered.error = status.error();
+  }
+  --scattered.open;
+  if (scattered.open == 0) {
+    routed.sent = false;
+    end_round(routed);
+  }
+}
+
+void ShardedSession::end_round(RoutedCall& routed) {
+  Scattered& scattered = *routed.scattered;
+  const bool returned = std::exchange(scattered.returned, false);
+  holding_up_ -= std::exchange(scattered.holds_up, false) ? 1 : 0;
+  if (scattered.error.has_value()) {
+    end(routed, *scattered.error);
+    return;
+  }
+  if (returned) {
+    come_back(routed);
+    return;
+  }
+  const base::Result<std::vector<Piece>> left =
+      scattered.scatter->next_pieces(context_.map(), context_.finder);
+  if (!left.has_value()) {
+    fail(routed, left.error());
+  } else if (left->empty()) {
+    finish(routed, base::ByteView(scattered.scatter->results()));
+  } else {
+    wait(routed);  // in the next turn: many shards may answer at once, each from within the last
+  }
+}
+
+void ShardedSession::end(RoutedCall& routed, const base::Error& error) {
+  const bool partly = routed.scattered != nullptr && routed.scattered->scatter->is_partly_done();
+  if (partly && base::certainty_of(error.code) == base::Certainty::definite) {
+    finish(routed, base::fail(base::ErrorCode::unknown_outcome,
+                              "done in some shards: " + error.to_string()));
+    return;
+  }
+  finish(routed, std::unexpected(error));
+}
+
+}  // namespace ostraka::router

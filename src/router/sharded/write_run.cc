@@ -1,0 +1,110 @@
+#include "router/sharded/write_run.h"
+
+#include "codec/command/operation.h"
+#include "codec/txn/transaction.h"
+
+#include <algorithm>
+#include <optional>
+
+namespace ostraka::router {
+namespace {
+
+constexpr std::size_t kRunOperationsMax = 1024;
+constexpr std::size_t kRunBytesMax = std::size_t{512} << 10;
+// A transaction takes more log entries than a plain write and blocks its keys for a moment. With
+// fewer changes of shard than this, plain writes one after the other are the better choice.
+constexpr std::size_t kShardChangesForTransaction = 2;
+
+// Whether the result is a number or a status, whatever the key holds.
+bool has_short_result(const codec::Operation& operation) {
+  using codec::OpCode;
+  if (operation.code == OpCode::set || operation.code == OpCode::set_for) {
+    return (operation.flags & codec::kSetGet) == 0;
+  }
+  constexpr OpCode kShort[] = {OpCode::exists,         OpCode::string_length,
+                               OpCode::deadline,       OpCode::element_count,
+                               OpCode::remove,         OpCode::increment,
+                               OpCode::append,         OpCode::set_range,
+                               OpCode::expire_at,      OpCode::expire_in,
+                               OpCode::persist,        OpCode::element_put,
+                               OpCode::element_remove, OpCode::hash_increment,
+                               OpCode::put_value,      OpCode::field_put,
+                               OpCode::sorted_put,     OpCode::list_push,
+                               OpCode::list_trim,      OpCode::list_set,
+                               OpCode::list_remove,    OpCode::list_insert,
+                               OpCode::stream_add,     OpCode::stream_trim,
+                               OpCode::stream_remove,  OpCode::stream_acknowledge,
+                               OpCode::set_bit,        OpCode::raise_registers};
+  return std::ranges::find(kShort, operation.code) != std::end(kShort);
+}
+
+struct RunTotals {
+  std::size_t operations = 0;
+  std::size_t values = 0;
+  std::size_t bytes = 0;
+};
+
+// False: the call cannot be part of a run in this keyspace. A guard would abort the other commands
+// too, and an operation with several keys cannot be staged shard by shard.
+bool add_to_run(const Call& call, model::KeyspaceId keyspace, RunTotals& totals) {
+  if (call.read_only && call.consistency.kind != ConsistencyKind::linearizable) {
+    return false;
+  }
+  totals.bytes += call.command.size();
+  codec::CommandReader reader(call.command.view());
+  for (codec::Operation operation; reader.next(operation).value_or(false);) {
+    if (operation.keyspace != keyspace || !can_be_committed(operation) ||
+        codec::is_guard(operation.code) || codec::has_no_key(operation.code) ||
+        codec::is_step(operation.code)) {
+      return false;
+    }
+    ++totals.operations;
+    totals.values += has_short_result(operation) ? 0 : 1;
+  }
+  return true;
+}
+
+}  // namespace
+
+std::size_t length_of_write_run(SessionServices& services, const std::deque<QueuedCall>& queue,
+                                std::size_t values_max) {
+  ShardedContext& context = services.context;
+  const base::ByteView first = queue.front().call->command.view();
+  const model::KeyspaceId keyspace = codec::first_keyspace(first);
+  // A full disk still takes removals, unless they are combined with other writes.
+  const bool only_removes = codec::only_removes(first);
+  RunTotals totals;
+  model::ShardId shard;
+  std::size_t shard_changes = 0;
+  // Both end with a write: reads behind the last write need no place in the log.
+  std::size_t length = 1;
+  std::size_t length_in_first_shard = 1;
+  for (std::size_t i = 0; i < queue.size() && model::is_partitioned(keyspace); ++i) {
+    const Call& call = *queue[i].call;
+    if (queue[i].goes_alone || !add_to_run(call, keyspace, totals) ||
+        totals.operations > kRunOperationsMax || totals.bytes > kRunBytesMax ||
+        totals.values > values_max || (only_removes && !codec::only_removes(call.command.view()))) {
+      break;
+    }
+    const base::Result<CommandRoute> route =
+        context.finder.find(context.map(), call.command.view());
+    if (!route.has_value()) {
+      break;
+    }
+    if (route->several || (i > 0 && route->shard != shard)) {
+      // A shard without a leader must not fail the commands in front of its own.
+      if (!services.has_transactions() || services.shards.at(route->shard).leader().is_none()) {
+        break;
+      }
+      shard_changes += route->several ? kShardChangesForTransaction : 1;
+    }
+    shard = route->shard;
+    if (!call.read_only) {
+      length = i + 1;
+      length_in_first_shard = shard_changes == 0 ? length : length_in_first_shard;
+    }
+  }
+  return shard_changes >= kShardChangesForTransaction ? length : length_in_first_shard;
+}
+
+}  // namespace ostraka::router

@@ -1,0 +1,102 @@
+#include "server/security/encryption.h"
+
+#include "tls/mixed_network.h"
+#include "tls/network.h"
+
+#include <fmt/format.h>
+
+#include <cstdint>
+#include <limits>
+#include <string>
+#include <utility>
+
+namespace ostraka::server {
+namespace {
+
+constexpr std::int64_t kDayMs = std::int64_t{24} * 3600 * 1000;
+// Time enough to ask for another certificate, and said once a day.
+constexpr std::int64_t kWarnedDays = 30;
+// Not behind those of clients.
+constexpr unsigned kLaneOfNodes = 61;
+constexpr std::size_t kHandshakeBytes = 64U << 10;  // of OpenSSL, for each that is under way
+
+}  // namespace
+
+Encryption::Encryption(port::Executor& executor, const TlsSettings& settings, node::Log& log)
+    : executor_(executor),
+      settings_(settings),
+      log_(log),
+      warning_(executor.make_timer([this] { warn_of_end(); })) {}
+
+base::Status Encryption::read_files() {
+  if (!settings_.is_spoken()) {
+    return {};
+  }
+  OSTRAKA_ASSIGN(
+      credentials_,
+      tls::Credentials::load(
+          {.certificate = {.flag = "tls-cert-file", .path = settings_.cert_file},
+           .key = {.flag = "tls-key-file", .path = settings_.key_file},
+           .authorities = {.flag = "tls-ca-cert-file", .path = settings_.ca_cert_file}}));
+  log_.write(node::LogLevel::info,
+             fmt::format("TLS: the certificate in {} is valid until {}", settings_.cert_file,
+                         tls::date_of(credentials_.ends_at())));
+  if (settings_.peers != TlsMode::off && !credentials_.allows_client_auth()) {
+    log_.write(
+        node::LogLevel::error,
+        fmt::format(
+            "TLS: the certificate in {} lacks clientAuth, so other nodes reject connections from "
+            "this node; --peer-tls needs a certificate with extendedKeyUsage=serverAuth,clientAuth",
+            settings_.cert_file));
+  }
+  warn_of_end();
+  return {};
+}
+
+void Encryption::open(port::Network& plain, std::size_t client_bytes) {
+  const auto log = [this](std::string_view line) { log_.write(node::LogLevel::warning, line); };
+  const auto network_for = [&](TlsMode mode, const tls::NetworkOptions& options) {
+    return mode == TlsMode::on ? tls::make_network(executor_, plain, credentials_, options)
+           : mode == TlsMode::both
+               ? tls::make_mixed_network(executor_, plain, credentials_, options)
+               : nullptr;
+  };
+  const tls::NetworkOptions of_clients{.of_callers = settings_.of_clients,
+                                       .handshakes_max = client_bytes / 8 / kHandshakeBytes,
+                                       .log = log};
+  if (!settings_.redis.empty() || !settings_.http.empty()) {
+    for_clients_ = network_for(TlsMode::on, of_clients);
+  }
+  for_redis_cluster_ = network_for(settings_.redis_cluster, of_clients);
+  const tls::NetworkOptions of_nodes{.of_callers = tls::Proof::of_node,
+                                     .of_called = tls::Proof::of_node,
+                                     .handshake_lane = kLaneOfNodes,
+                                     .log = log};
+  for_peers_ = network_for(settings_.peers, of_nodes);
+}
+
+void Encryption::warn_of_end() {
+  const std::int64_t left =
+      credentials_.ends_at().as_milliseconds() - executor_.wall_now().as_milliseconds();
+  if (left <= 0) {
+    log_.write(node::LogLevel::error, fmt::format("TLS: the certificate in {} has expired and will "
+                                                  "be rejected; replace it and send SIGHUP",
+                                                  settings_.cert_file));
+  } else if (left < kWarnedDays * kDayMs) {
+    log_.write(
+        node::LogLevel::warning,
+        fmt::format("TLS: the certificate in {} expires in {} days; replace it and send SIGHUP",
+                    settings_.cert_file, left / kDayMs));
+  }
+  warning_->arm(executor_.now() + base::Duration::milliseconds(kDayMs));
+}
+
+void Encryption::append_metrics(base::MetricsText& out) const {
+  out.gauge({"ostraka_tls_certificate_end_seconds",
+             "When the certificate of this node ends, in seconds since 1970; +Inf without TLS."},
+            settings_.is_spoken()
+                ? static_cast<double>(credentials_.ends_at().as_milliseconds()) / 1000
+                : std::numeric_limits<double>::infinity());
+}
+
+}  // namespace ostraka::server

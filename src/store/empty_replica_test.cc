@@ -1,0 +1,122 @@
+// Copies of a piece that have nothing yet.
+#include "store/testing/cluster_world_test.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+namespace ostraka::store::testing {
+namespace {
+
+class Newcomer : public ::testing::TestWithParam<const char*> {
+ protected:
+  static bool answers_a_candidate(Cluster& cluster) {
+    const model::NodeId self(1);
+    const model::NodeId candidate(2);
+    Store& store = *cluster.machine(self).process->store;
+    EXPECT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+    cluster.run(base::Duration::seconds(1));
+    const std::uint64_t before = cluster.sent(kSecondShard);
+
+    peer::ReceivedMessage asking{.shard = kSecondShard, .message = {}, .payloads = {}};
+    asking.message.from = candidate;
+    asking.message.to = self;
+    asking.message.kind = 1;  // with which each engine begins an election
+    asking.message.term = model::Term(1);
+    asking.message.index = model::LogIndex(1);
+    asking.message.log_term = model::Term(1);
+    asking.message.hint_term = model::Term(1);
+    asking.message.hint_index = model::LogIndex(candidate.value());
+    asking.message.context = 1;
+    store.on_protocol_message(asking);
+    cluster.run(base::Duration::milliseconds(100));
+    return cluster.sent(kSecondShard) > before;
+  }
+};
+
+// Who has missed a split is a voter of the new shard, and has nothing of it.
+TEST_P(Newcomer, VotesWhenItIsTheFirstCopyOfItsNode) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  EXPECT_TRUE(answers_a_candidate(cluster));
+}
+
+// It has forgotten what the first acknowledged. A candidate that still counts by the members of
+// that time would be elected without those entries.
+TEST_P(Newcomer, DoesNotVoteWhenItIsTheSecond) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  const model::NodeId self(1);
+  Store& store = *cluster.machine(self).process->store;
+  ASSERT_TRUE(store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value());
+  store.set_deaf(std::vector{kSecondShard});
+  store.delete_piece(kSecondShard);
+  ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
+  cluster.crash_power(self);
+  cluster.restart(self);
+  EXPECT_FALSE(answers_a_candidate(cluster));
+}
+
+// A heartbeat for the deleted replica was held up in the network. It names entries that the new one
+// never had, which must not count as a lost log: that would bar the whole node.
+TEST_P(Newcomer, IgnoresAHeartbeatThatWasMeantForItsPredecessor) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  Store& store = *cluster.machine(model::NodeId(1)).process->store;
+  const auto open = [&store] {
+    return store.open_piece(kSecondShard, nullptr, {}, {.learns_bounds = true}).has_value();
+  };
+  ASSERT_TRUE(open());
+  store.set_deaf(std::vector{kSecondShard});
+  store.delete_piece(kSecondShard);
+  ASSERT_TRUE(cluster.run_until([&store] { return !store.is_deleting(); }));
+  store.set_deaf(std::vector<model::ShardId>());
+  ASSERT_TRUE(open());
+
+  peer::ReceivedMessage late{.shard = kSecondShard, .message = {}, .payloads = {}};
+  late.message.from = model::NodeId(2);
+  late.message.to = model::NodeId(1);
+  late.message.kind = protocol::find_engine(GetParam())->heartbeat;
+  late.message.term = model::Term(0x10002);  // in Multi-Paxos, a ballot of node 2
+  late.message.hint_index = model::LogIndex(142);
+  store.on_protocol_message(late);
+  EXPECT_EQ(store.find(kSecondShard)->protocol().status().term, model::Term());
+}
+
+// Without that copy the shard may have no majority, for the merge or for the thaw.
+TEST_P(Newcomer, GetsASnapshotOfAShardThatIsFrozen) {
+  Cluster cluster({.store = {}, .protocol_engine = GetParam()});
+  const model::ShardBounds bounds{.keyspace = model::kPartitionedFirst,
+                                  .partition = model::Partition::range,
+                                  .lower = "m",
+                                  .upper = {},
+                                  .epoch = model::Epoch(1)};
+  const auto open = [&](std::uint32_t node, bool founds) {
+    return cluster.machine(model::NodeId(node))
+        .process->store
+        ->open_piece(kSecondShard, founds ? cluster.initial() : nullptr,
+                     founds ? std::optional(bounds) : std::nullopt, {.learns_bounds = true})
+        .has_value();
+  };
+  const auto is_frozen = [&](model::NodeId node) {
+    return cluster.replica(node, kSecondShard)->state_machine().freeze().has_value();
+  };
+  ASSERT_TRUE(open(1, true) && open(2, true));
+  ASSERT_TRUE(cluster.elect(kSecondShard));
+  cluster.run(base::Duration::seconds(1));
+  const model::NodeId leader = cluster.leader(kSecondShard);
+  replica::Replica& leading = *cluster.replica(leader, kSecondShard);
+  ASSERT_TRUE(leading.raise_cluster_version(model::kClusterVersionMerges).has_value());
+  cluster.run(base::Duration::seconds(1));
+  ASSERT_TRUE(
+      leading.merge({.step = codec::MergeStep::freeze, .other = model::ShardId(3)}).has_value());
+  ASSERT_TRUE(cluster.run_until([&] { return is_frozen(leader); }));
+
+  ASSERT_TRUE(open(3, false));
+  EXPECT_TRUE(cluster.run_until([&] { return is_frozen(model::NodeId(3)); }));
+  EXPECT_GT(cluster.frames(peer::FrameType::snapshot_chunk), 0U);
+}
+
+INSTANTIATE_TEST_SUITE_P(Engines, Newcomer, ::testing::Values("raft", "multi-paxos", "zab"));
+
+}  // namespace
+}  // namespace ostraka::store::testing

@@ -1,0 +1,56 @@
+#include "store/internal/known_members.h"
+
+#include <utility>
+
+namespace ostraka::store {
+namespace {
+
+// Members that entered while this node was away, at a time.
+constexpr std::size_t kIntroducedMax = 64;
+
+bool is_same_disk(const model::Member& a, const model::Member& b) {
+  return a.incarnation.is_none() || b.incarnation.is_none() || a.incarnation == b.incarnation;
+}
+
+}  // namespace
+
+void Acquaintances::set_known(std::vector<model::Member> possible, model::NodeId next) {
+  possible_.clear();
+  for (model::Member& member : possible) {
+    const model::NodeId id = member.id;
+    possible_.insert_or_assign(id, std::move(member));
+  }
+  next_ = next;
+  // Whoever is not a member by now was removed again.
+  std::erase_if(introduced_, [next](const auto& each) { return each.first < next; });
+}
+
+Standing Acquaintances::introduce(const model::Member& node) {
+  if (possible_.empty()) {
+    return Standing::member;  // this node knows nobody yet, and cannot judge
+  }
+  const auto known = possible_.find(node.id);
+  if (known != possible_.end() && is_same_disk(known->second, node)) {
+    return Standing::member;
+  }
+  if (node.id < next_) {
+    return known == possible_.end() ? Standing::removed : Standing::other_disk;
+  }
+  if (introduced_.size() < kIntroducedMax || introduced_.contains(node.id)) {
+    introduced_.insert_or_assign(node.id, node);
+  }
+  return Standing::member;
+}
+
+std::vector<model::Member> Acquaintances::all() const {
+  std::map<model::NodeId, model::Member> all = introduced_;
+  all.insert(possible_.begin(), possible_.end());
+  std::vector<model::Member> members;
+  members.reserve(all.size());
+  for (auto& [id, member] : all) {
+    members.push_back(std::move(member));
+  }
+  return members;
+}
+
+}  // namespace ostraka::store

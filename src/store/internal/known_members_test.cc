@@ -1,0 +1,57 @@
+// Who is taken for a member, and who is sent away for good.
+#include "store/internal/known_members.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace ostraka::store {
+namespace {
+
+model::Member node(std::uint32_t id, std::uint64_t disk = 1) {
+  return {.id = model::NodeId(id),
+          .incarnation = model::Incarnation(disk),
+          .name = "n" + std::to_string(id),
+          .peer_address = "n" + std::to_string(id) + ":7"};
+}
+
+TEST(Acquaintances, WhoEnteredMeanwhileIsTakenAtItsWord) {
+  Acquaintances known;
+  known.set_known({node(1), node(2)}, model::NodeId(4));
+  EXPECT_EQ(known.introduce(node(2)), Standing::member);
+  EXPECT_EQ(known.introduce(node(2, 9)), Standing::other_disk);
+  EXPECT_EQ(known.introduce(node(3)), Standing::removed);
+  EXPECT_EQ(known.introduce(node(5)), Standing::member);
+  EXPECT_EQ(known.all(), (std::vector{node(1), node(2), node(5)}));
+  // What was agreed on since tells who stayed.
+  known.set_known({node(1), node(2)}, model::NodeId(6));
+  EXPECT_EQ(known.all(), (std::vector{node(1), node(2)}));
+  EXPECT_EQ(known.introduce(node(5)), Standing::removed);
+}
+
+TEST(Acquaintances, AnIdentifierThatWasNeverAgreedOnMayBeAnothers) {
+  Acquaintances known;
+  known.set_known({node(1), node(2), node(4, 7)}, model::NodeId(4));
+  EXPECT_EQ(known.introduce(node(4, 8)), Standing::member);
+  EXPECT_EQ(known.all(), (std::vector{node(1), node(2), node(4, 8)}));
+}
+
+TEST(Acquaintances, WhoKnowsNobodyJudgesNobody) {
+  Acquaintances known;
+  EXPECT_EQ(known.introduce(node(1)), Standing::member);
+  EXPECT_TRUE(known.all().empty());
+}
+
+TEST(Acquaintances, AreBounded) {
+  Acquaintances known;
+  known.set_known({node(1)}, model::NodeId(2));
+  for (std::uint32_t id = 2; id < 1000; ++id) {
+    EXPECT_EQ(known.introduce(node(id)), Standing::member);
+  }
+  EXPECT_LT(known.all().size(), 100U);
+}
+
+}  // namespace
+}  // namespace ostraka::store

@@ -1,0 +1,95 @@
+#include "store/quiescence/wake_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ostraka::store {
+namespace {
+
+// Under way at a time. More: the last one has its leader sooner, as long as the processor has time;
+// then elections begin to fail, and clients wait.
+constexpr std::size_t kUnderWayMax = 256;
+// One that does not come to rest, because it is used or a member is missing, counts for so long.
+constexpr base::Duration kPatience = base::Duration::seconds(1);
+// Woken in one turn, so that others have theirs.
+constexpr std::size_t kAtOnce = 32;
+constexpr base::Duration kInterval = base::Duration::milliseconds(10);
+
+}  // namespace
+
+WakeQueue::WakeQueue(Context& context)
+    : context_(context), timer_(context.environment().executor.make_timer([this] { look(); })) {}
+
+void WakeQueue::stop() {
+  wanted_.clear();
+  waiting_.clear();
+  timer_->disarm();
+}
+
+void WakeQueue::add(model::ShardId shard, model::NodeId node) {
+  waiting_.push_back({shard, node});
+  arm(context_.environment().executor.now());
+}
+
+void WakeQueue::add_wanted(model::ShardId shard) {
+  const replica::Replica* const replica = context_.find(shard);
+  if (replica != nullptr && replica->asleep()) {
+    wanted_.push_back(shard);
+    arm(context_.environment().executor.now());
+  }
+}
+
+void WakeQueue::arm(base::Instant at) {
+  if (at < looks_at_) {
+    looks_at_ = at;
+    timer_->arm(at);
+  }
+}
+
+void WakeQueue::look() {
+  looks_at_ = base::Instant::never();
+  for (const model::ShardId shard : std::exchange(wanted_, {})) {
+    if (replica::Replica* const replica = context_.find(shard); replica != nullptr) {
+      replica->wake();
+    }
+  }
+  const base::Instant now = context_.environment().executor.now();
+  std::erase_if(woken_, [this, now](const Woken& woken) { return !is_under_way(woken, now); });
+  for (std::size_t i = 0;
+       i < kAtOnce && !waiting_.empty() && woken_.size() < kUnderWayMax && !context_.is_deaf();) {
+    const Waiting next = waiting_.front();
+    waiting_.pop_front();
+    if (wake(next)) {
+      woken_.push_back({next.shard, now});
+      ++i;
+    }
+  }
+  if (!waiting_.empty()) {
+    arm(now + kInterval);
+  }
+}
+
+bool WakeQueue::is_under_way(const Woken& woken, base::Instant now) {
+  const replica::Replica* const replica = context_.find(woken.shard);
+  return replica != nullptr && !replica->asleep() && now - woken.at < kPatience;
+}
+
+bool WakeQueue::wake(const Waiting& next) {
+  replica::Replica* const replica = context_.find(next.shard);
+  if (replica == nullptr || !replica->asleep()) {
+    return false;
+  }
+  // A leader that was lost may be back by now, but as another process, which leads nothing.
+  const bool lost_its_leader =
+      !next.node.is_none() && !replica->leads() && replica->leader() == next.node;
+  if (!lost_its_leader && !replica->is_woken_by(next.node)) {
+    return false;
+  }
+  replica->wake();
+  if (lost_its_leader) {
+    replica->on_peer_unreachable(next.node);
+  }
+  return true;
+}
+
+}  // namespace ostraka::store

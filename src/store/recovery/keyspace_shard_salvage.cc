@@ -1,0 +1,177 @@
+#include "store/recovery/keyspace_shard_salvage.h"
+
+#include "model/replication_descriptor.h"
+#include "store/recovery/log_tail_replay.h"
+#include "store/recovery/recovery.h"
+#include "store/recovery/salvage_entries.h"
+#include "store/store.h"
+
+#include <set>
+#include <utility>
+
+namespace ostraka::store {
+
+bool is_salvaged(const kv::StateMachine& state) {
+  const std::shared_ptr<const model::Configuration> members = state.configuration();
+  return state.bounds().has_value() && members != nullptr && members->voters.empty();
+}
+
+kv::StateMachine PieceSalvage::state_of(model::ShardId shard) const {
+  kv::StateMachineOptions options;
+  options.learns_bounds = true;
+  options.write_behind_bytes = 0;
+  options.cache_bytes = 0;
+  options.bridges_gaps = true;
+  return kv::StateMachine(shard, engine_, Options{}.sessions, options);
+}
+
+base::Result<PieceSalvage::Found> PieceSalvage::examine(port::LogStore& log,
+                                                        model::ShardId guest_log) {
+  OSTRAKA_ASSIGN(const std::vector<model::ShardId> stored, kv::shards_in(engine_));
+  std::set<model::ShardId> shards(stored.begin(), stored.end());
+  for (const model::ShardId shard : log.shards()) {
+    shards.insert(shard);
+  }
+  shards.erase(model::kHomeShard);
+  shards.erase(guest_log);
+  Found found;
+  for (const model::ShardId shard : shards) {
+    // Replaying the log of a merged shard would overwrite its neighbour's newer data.
+    OSTRAKA_ASSIGN(const bool is_buried, kv::is_buried(engine_, shard));
+    if (is_buried) {
+      continue;
+    }
+    OSTRAKA_ASSIGN(const kv::AppliedState applied, state_of(shard).load());
+    OSTRAKA_ASSIGN(port::RecoveredLog recovered, log.take_recovered(shard));
+    if (applied.index.is_none() && recovered.start.is_none() && recovered.entries.empty()) {
+      continue;  // a new replica that has not received anything
+    }
+    OSTRAKA_ASSIGN(found[shard], newest_write(applied.log_time, recovered.entries));
+    OSTRAKA_TRY(take_log(shard, applied, std::move(recovered)));
+  }
+  return found;
+}
+
+base::Status PieceSalvage::take_log(model::ShardId shard, const kv::AppliedState& applied,
+                                    port::RecoveredLog log) {
+  Piece& piece = pieces_[shard];
+  const bool is_whole = !log.entries.empty() && log.entries.front().meta.index.prev().is_none();
+  if (applied.index.is_none() && !is_whole) {
+    piece.waiting_log = std::move(log);
+    return {};
+  }
+  const bool keeps_slots = keeps_slots_ && model::descriptor_of(shard).uses_consensus_engine;
+  OSTRAKA_ASSIGN(Recovery recovery, recover(applied, std::move(log), nullptr, keeps_slots));
+  piece.unapplied = std::move(recovery.unapplied);
+  return {};
+}
+
+// Applies as much of one log as possible; true when that changed something. A merge waits until
+// the log of the right shard is applied, since that log holds the freeze.
+base::Result<bool> PieceSalvage::advance(model::ShardId shard, bool skips_blocked_merge) {
+  Piece& piece = pieces_.at(shard);
+  if (!piece.waiting_log.has_value() && piece.unapplied.empty()) {
+    return false;
+  }
+  kv::StateMachine state = state_of(shard);
+  OSTRAKA_ASSIGN(const kv::AppliedState before, state.load());
+  if (piece.waiting_log.has_value()) {
+    if (before.index.is_none()) {
+      return false;
+    }
+    OSTRAKA_TRY(take_log(shard, before, *std::exchange(piece.waiting_log, std::nullopt)));
+  }
+  bool is_blocked = false;
+  base::Status looked;
+  const auto look_at = [&](model::ShardId right, model::LogIndex frozen_at) {
+    const auto other = pieces_.find(right);
+    const bool is_behind = other != pieces_.end() && (other->second.waiting_log.has_value() ||
+                                                      !other->second.unapplied.empty());
+    kv::StateMachine neighbour = state_of(right);
+    if (auto loaded = neighbour.load(); !loaded.has_value()) {
+      looked = std::unexpected(std::move(loaded).error());
+      return LogRest::Right::coming;
+    }
+    if (!is_behind && neighbour.freeze().has_value() && neighbour.freeze()->at == frozen_at) {
+      return LogRest::Right::frozen;
+    }
+    is_blocked = !std::exchange(skips_blocked_merge, false);
+    return is_blocked ? LogRest::Right::coming : LogRest::Right::never;
+  };
+  const base::Status applied =
+      LogRest(look_at, [](model::ShardId) {}).apply(state, piece.unapplied);
+  OSTRAKA_TRY(looked);
+  if (!is_blocked) {
+    OSTRAKA_TRY(applied);
+  }
+  OSTRAKA_TRY(state.write_out());
+  if (!is_blocked) {
+    piece.unapplied.clear();
+  }
+  return !is_blocked || state.applied() > before.index;
+}
+
+base::Result<bool> PieceSalvage::advance_all(bool skips_blocked_merge) {
+  bool has_advanced = false;
+  for (const auto& [shard, piece] : pieces_) {
+    OSTRAKA_ASSIGN(const bool advanced, advance(shard, skips_blocked_merge && !has_advanced));
+    has_advanced = has_advanced || advanced;
+  }
+  return has_advanced;
+}
+
+// Logs depend on each other through splits and merges, so they are applied in rounds. When no log
+// can advance, the freeze that a merge waits for never reached this node: that merge is skipped and
+// both shards keep their own keys.
+base::Status PieceSalvage::apply_logs() {
+  for (bool has_advanced = true; has_advanced;) {
+    OSTRAKA_ASSIGN(has_advanced, advance_all(/*skips_blocked_merge=*/false));
+    if (!has_advanced) {
+      OSTRAKA_ASSIGN(has_advanced, advance_all(/*skips_blocked_merge=*/true));
+    }
+  }
+  return {};
+}
+
+base::Status PieceSalvage::mark_replicas() {
+  OSTRAKA_ASSIGN(const std::vector<model::ShardId> shards, kv::shards_in(engine_));
+  for (const model::ShardId shard : shards) {
+    if (shard == model::kHomeShard) {
+      continue;
+    }
+    kv::StateMachine state = state_of(shard);
+    OSTRAKA_ASSIGN(const kv::AppliedState applied, state.load());
+    if (!is_salvaged(state)) {
+      LogRest rest([](model::ShardId, model::LogIndex) { return LogRest::Right::never; },
+                   [](model::ShardId) {});
+      OSTRAKA_TRY(rest.apply(state, {configuration_entry({}, applied.index.next(), applied.term)}));
+      OSTRAKA_TRY(state.write_out());
+    }
+  }
+  return {};
+}
+
+void PieceSalvage::carry_out(OnDone on_done) {
+  base::Status status = apply_logs();
+  if (status.has_value()) {
+    status = mark_replicas();
+  }
+  // `busy`: the engine's memory is full, and the work goes on after a flush.
+  if (!status.has_value() && status.error().code != base::ErrorCode::busy) {
+    on_done(std::move(status));
+    return;
+  }
+  engine_.flush([this, alive = std::weak_ptr<bool>(alive_), is_complete = status.has_value(),
+                 done = std::move(on_done)](const base::Status& flushed) mutable {
+    if (alive.expired()) {
+      return;
+    }
+    if (is_complete || !flushed.has_value()) {
+      done(flushed);
+    } else {
+      carry_out(std::move(done));
+    }
+  });
+}
+
+}  // namespace ostraka::store

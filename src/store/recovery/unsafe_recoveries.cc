@@ -1,0 +1,278 @@
+#include "store/recovery/unsafe_recoveries.h"
+
+#include "codec/log/entry.h"
+#include "kv/state_machine.h"
+#include "store/internal/checkpointer.h"
+#include "store/recovery/log_tail_replay.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+#include <optional>
+#include <utility>
+
+namespace ostraka::store {
+namespace {
+
+constexpr std::size_t kReadBytes = std::size_t{4} << 20;
+// An engine that takes no writes is asked again after this.
+constexpr base::Duration kAskAgain = base::Duration::milliseconds(500);
+
+base::WallTime written_at(const port::LogEntry& entry) {
+  if (entry.meta.kind != protocol::EntryKind::data) {
+    return {};
+  }
+  const auto header = codec::EntryReader(entry.payload.view()).header();
+  return header.has_value() ? header->log_time : base::WallTime();
+}
+
+}  // namespace
+
+Successions::Successions(Context& context, OnBorn on_born, OnOver on_over)
+    : context_(context),
+      on_born_(std::move(on_born)),
+      on_over_(std::move(on_over)),
+      timer_(context.environment().executor.make_timer([this] { work(); })),
+      alive_(std::make_shared<bool>(true)) {}
+
+Successions::~Successions() { *alive_ = false; }
+
+void Successions::examine(model::ShardId shard, OnExamined on_examined) {
+  replica::Replica* replica = context_.find(shard);
+  if (replica == nullptr) {
+    on_examined(base::fail(base::ErrorCode::not_found, "no copy is open here"));
+    return;
+  }
+  const replica::Status status = replica->status();
+  CopyState state{.last_term = status.applied_term,
+                  .last = std::max(status.protocol.last_index, status.applied),
+                  .applied = status.applied,
+                  .written = status.log_time};
+  if (state.last == state.applied) {
+    on_examined(state);
+    return;
+  }
+  context_.environment().log.read(shard, state.last, state.last.next(), kReadBytes,
+                                  [state, done = std::move(on_examined)](
+                                      base::Result<std::vector<port::LogEntry>> found) mutable {
+                                    if (found.has_value() && !found->empty()) {
+                                      state.last_term = found->back().meta.term;
+                                      state.written =
+                                          std::max(state.written, written_at(found->back()));
+                                    }
+                                    done(state);
+                                  });
+}
+
+void Successions::begin(model::ShardId shard, model::ShardId successor, const model::Member& alone,
+                        OnDone on_done) {
+  auto members = std::make_shared<model::Configuration>();
+  members->voters.push_back(alone);
+  if (const auto own = running_.find(shard); own != running_.end()) {
+    if (!own->second->successor.is_none() || own->second->flushing) {
+      on_done(base::fail(base::ErrorCode::busy, "the copy goes on as another shard already"));
+      return;
+    }
+    own->second->successor = successor;
+    own->second->alone = std::move(members);
+    own->second->on_done = std::move(on_done);
+    arm({});
+    return;
+  }
+  replica::Replica* replica = context_.find(shard);
+  if (replica == nullptr) {
+    on_done(base::fail(base::ErrorCode::not_found, "no copy is open here"));
+    return;
+  }
+  const std::optional<model::ShardFreeze>& freeze = replica->state_machine().freeze();
+  if (freeze.has_value() && freeze->absorbed) {
+    on_done(base::fail(base::ErrorCode::not_found, "another shard has its keys"));
+    return;
+  }
+  Running* running = take(*replica, shard);
+  if (running == nullptr) {
+    on_done(base::fail(base::ErrorCode::busy, "the engine takes no writes now"));
+    return;
+  }
+  running->successor = successor;
+  running->alone = std::move(members);
+  running->on_done = std::move(on_done);
+}
+
+// Null when the engine takes no writes now.
+Successions::Running* Successions::take(replica::Replica& replica, model::ShardId shard) {
+  const model::LogIndex stored = replica.write_out();
+  if (stored < replica.applied() || context_.is_installing(shard) || context_.is_damaged()) {
+    return nullptr;
+  }
+  auto running = std::make_unique<Running>();
+  running->shard = shard;
+  running->next = stored.next();
+  running->last = replica.protocol().status().last_index;
+  running->closed = context_.close(shard);
+  context_.environment().log.attach(shard, *running);
+  arm({});  // in a turn of its own: the replica may be in the middle of something
+  return running_.emplace(shard, std::move(running)).first->second.get();
+}
+
+void Successions::arm(base::Duration pause) {
+  timer_->arm(context_.environment().executor.now() + pause);
+}
+
+void Successions::work() {
+  for (const auto& [shard, running] : running_) {
+    if (running->closed != nullptr) {
+      running->closed.reset();
+      read(*running);
+    } else if (running->is_read && !running->flushing) {
+      hand_over(*running);
+    }
+  }
+}
+
+void Successions::read(Running& running) {
+  if (running.next > running.last) {
+    running.is_read = true;
+    arm({});
+    return;
+  }
+  context_.environment().log.read(running.shard, running.next, running.last.next(), kReadBytes,
+                                  [this, alive = alive_, shard = running.shard](
+                                      base::Result<std::vector<port::LogEntry>> found) {
+                                    if (*alive) {
+                                      on_read(shard, std::move(found));
+                                    }
+                                  });
+}
+
+void Successions::on_read(model::ShardId shard, base::Result<std::vector<port::LogEntry>> found) {
+  Running& running = *running_.at(shard);
+  if (!found.has_value() || found->empty()) {
+    // Places that nothing was ever written to, or damage: what lies behind it cannot be had.
+    running.next = running.last.next();
+  } else {
+    running.next = found->back().meta.index.next();
+    std::ranges::move(*found, std::back_inserter(running.rest));
+  }
+  read(running);
+}
+
+kv::StateMachine Successions::state_of(model::ShardId shard) {
+  kv::StateMachineOptions options;
+  options.learns_bounds = true;
+  options.cache_bytes = 0;
+  options.bridges_gaps = true;
+  options.write_behind_bytes = std::numeric_limits<std::size_t>::max();  // all in one write
+  return kv::StateMachine(shard, context_.environment().engine, context_.options().sessions,
+                          options);
+}
+
+// Of a shard that the log of another one here absorbs. When its group is lost as well, nobody will
+// ever say that its freeze was agreed on; that the other log has the order says it.
+LogRest::Right Successions::look_at(model::ShardId right, model::LogIndex frozen_at) {
+  if (const auto own = running_.find(right); own != running_.end()) {
+    if (!own->second->is_applied) {
+      return LogRest::Right::coming;
+    }
+    kv::StateMachine state = state_of(right);
+    const bool is_frozen =
+        state.load().has_value() && state.freeze().has_value() && state.freeze()->at == frozen_at;
+    return is_frozen ? LogRest::Right::frozen : LogRest::Right::never;
+  }
+  replica::Replica* copy = context_.find(right);
+  if (copy == nullptr) {
+    return LogRest::Right::never;  // it went on as another shard
+  }
+  if (context_.has_frozen(right, frozen_at)) {
+    return LogRest::Right::frozen;
+  }
+  if (copy->leader().is_none()) {
+    static_cast<void>(take(*copy, right));  // else the next time
+  }
+  return LogRest::Right::coming;
+}
+
+// A copy that was to be absorbed goes on by itself only when that will not happen any more.
+bool Successions::awaits_left(const kv::StateMachine& state) {
+  if (!state.freeze().has_value() || state.freeze()->absorbed) {
+    return false;
+  }
+  const model::ShardId left = state.freeze()->left;
+  replica::Replica* copy = context_.find(left);
+  return is_running(left) || (copy != nullptr && copy->leader().is_none());
+}
+
+base::Status Successions::apply_and_succeed(Running& running) {
+  kv::StateMachine state = state_of(running.shard);
+  OSTRAKA_ASSIGN(const kv::AppliedState loaded, state.load());
+  if (loaded.index.is_none()) {
+    return {};  // only the flush failed before
+  }
+  LogRest rest(
+      [this](model::ShardId right, model::LogIndex frozen_at) { return look_at(right, frozen_at); },
+      [this](model::ShardId right) {
+        if (replica::Replica* copy = context_.find(right)) {
+          copy->state_machine().let_go();
+        }
+      });
+  OSTRAKA_TRY(rest.apply(state, running.rest));
+  const bool is_absorbed = state.freeze().has_value() && state.freeze()->absorbed;
+  if (!is_absorbed && (running.successor.is_none() || awaits_left(state))) {
+    OSTRAKA_TRY(state.write_out());
+    running.is_applied = true;
+    return base::fail(base::ErrorCode::busy, "it may have been merged into another shard");
+  }
+  running.born = std::move(rest.children());
+  if (is_absorbed) {
+    running.successor = {};
+    return state.write_out();
+  }
+  running.born.push_back(running.successor);
+  return state.succeed(running.successor, running.alone);
+}
+
+void Successions::hand_over(Running& running) {
+  if (const base::Status done = apply_and_succeed(running); !done.has_value()) {
+    end_or_ask_again(running, done.error());
+    return;
+  }
+  running.flushing = true;
+  context_.checkpoints().flush(
+      [this, alive = alive_, shard = running.shard](const base::Status& flushed) {
+        if (*alive) {
+          on_flushed(shard, flushed);
+        }
+      });
+}
+
+// An engine that takes no writes does so again; a copy that cannot be read never does, and stays
+// closed.
+void Successions::end_or_ask_again(Running& running, const base::Error& error) {
+  if (base::is_retryable(error.code) || error.code == base::ErrorCode::io_error) {
+    arm(kAskAgain);
+    return;
+  }
+  running.is_read = false;
+  std::exchange(running.on_done, [](const base::Status&) {})(std::unexpected(error));
+}
+
+void Successions::on_flushed(model::ShardId shard, const base::Status& flushed) {
+  Running& running = *running_.at(shard);
+  if (!flushed.has_value()) {
+    // The engine may have been opened anew, with the copy as it was.
+    running.flushing = false;
+    arm(kAskAgain);
+    return;
+  }
+  for (const model::ShardId child : running.born) {
+    on_born_(shard, child);
+  }
+  on_over_(shard);  // whoever deletes the log listens to it from now on
+  const bool is_merged = running.successor.is_none();
+  OnDone done = std::move(running.on_done);
+  running_.erase(shard);
+  done(is_merged ? base::fail(base::ErrorCode::not_found, "another shard has its keys")
+                 : base::Status());
+}
+
+}  // namespace ostraka::store

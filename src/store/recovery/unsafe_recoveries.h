@@ -1,0 +1,91 @@
+// A copy whose group lost its majority for good goes on alone, under the name of another shard.
+//
+// What its log holds counts as agreed on: whatever this copy acknowledged is in it. The rest of the
+// log and the change of the name are one write of the engine, so that a crash leaves the copy as it
+// was or the new shard, and never a state with entries that nobody agreed on. The new shard opens
+// when the engine has it durably; then the old one's log is deleted. The old group cannot talk to
+// it: the names differ.
+//
+// Where the log absorbs a neighbour (docs/design/0009), that one's copy here has to be as it was
+// frozen: its log is applied first, and a copy that was frozen waits for its left neighbour.
+//
+// Threads: one reactor. Ownership: the store owns it; environment and checkpointer outlive it.
+#pragma once
+
+#include "base/result.h"
+#include "model/ids.h"
+#include "model/membership.h"
+#include "port/executor.h"
+#include "port/log_store.h"
+#include "replica/replica.h"
+#include "store/internal/context.h"
+#include "store/recovery/log_tail_replay.h"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace ostraka::store {
+
+class Successions {
+ public:
+  using OnDone = std::move_only_function<void(base::Status)>;
+  using OnExamined = std::move_only_function<void(base::Result<CopyState>)>;
+  // `child` has its first state in the engine, durably.
+  using OnBorn = std::move_only_function<void(model::ShardId shard, model::ShardId child)>;
+  // The engine has nothing of `shard` any more; its log can go.
+  using OnOver = std::move_only_function<void(model::ShardId shard)>;
+
+  Successions(Context& context, OnBorn on_born, OnOver on_over);
+  ~Successions();
+  Successions(const Successions&) = delete;
+  Successions& operator=(const Successions&) = delete;
+
+  void examine(model::ShardId shard, OnExamined on_examined);
+  // Errors: not_found, busy (nothing has changed).
+  void begin(model::ShardId shard, model::ShardId successor, const model::Member& alone,
+             OnDone on_done);
+  [[nodiscard]] bool is_running(model::ShardId shard) const { return running_.contains(shard); }
+
+ private:
+  struct Running final : port::DurableListener {
+    void on_durable(std::uint64_t /*cookie*/) override {}
+    void on_space(bool /*full*/) override {}
+
+    model::ShardId shard;
+    model::ShardId successor;  // none: only its neighbour needs what its log has
+    std::shared_ptr<const model::Configuration> alone;
+    std::unique_ptr<replica::Replica> closed;
+    model::LogIndex next;  // to be read
+    model::LogIndex last;
+    std::vector<port::LogEntry> rest;  // of the log, behind what the engine has
+    bool is_read = false;              // all of it
+    bool is_applied = false;           // and in the engine, under the old name
+    bool flushing = false;             // the new name is in the engine, and is being made durable
+    std::vector<model::ShardId> born;  // the successor, and what was split off in the rest
+    OnDone on_done = [](const base::Status&) {};
+  };
+
+  void work();
+  void arm(base::Duration pause);
+  void read(Running& running);
+  void on_read(model::ShardId shard, base::Result<std::vector<port::LogEntry>> found);
+  [[nodiscard]] Running* take(replica::Replica& replica, model::ShardId shard);
+  [[nodiscard]] kv::StateMachine state_of(model::ShardId shard);
+  [[nodiscard]] LogRest::Right look_at(model::ShardId right, model::LogIndex frozen_at);
+  [[nodiscard]] bool awaits_left(const kv::StateMachine& state);
+  [[nodiscard]] base::Status apply_and_succeed(Running& running);
+  void hand_over(Running& running);
+  void end_or_ask_again(Running& running, const base::Error& error);
+  void on_flushed(model::ShardId shard, const base::Status& flushed);
+
+  Context& context_;
+  OnBorn on_born_;
+  OnOver on_over_;
+  std::map<model::ShardId, std::unique_ptr<Running>> running_;
+  std::unique_ptr<port::Timer> timer_;
+  std::shared_ptr<bool> alive_;
+};
+
+}  // namespace ostraka::store

@@ -1,0 +1,84 @@
+// Incoming snapshots: staged durably in a folder, offered to the protocol, installed by one atomic
+// ingest or dropped.
+//
+// Pieces are written by blocking jobs of one lane, in order; the folder is complete and synced
+// before the protocol hears of it. One transfer per shard, a bounded number in all; a transfer of a
+// later leader replaces one that is still streaming. Half snapshots of an earlier process life are
+// removed by Store::start. Threads: one reactor.
+#pragma once
+
+#include "model/ids.h"
+#include "port/executor.h"
+#include "protocol/core/message.h"
+#include "store/internal/context.h"
+#include "store/snapshot/snapshot_frame.h"
+#include "store/snapshot/staged_snapshot.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+namespace ostraka::store {
+
+class SnapshotReceiver {
+ public:
+  explicit SnapshotReceiver(Context& context);
+  ~SnapshotReceiver();
+
+  void on_chunk(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk);
+  void on_disconnected(model::NodeId peer);
+  // The shard is closed here. What is on its way into the engine gets there.
+  void forget(model::ShardId shard);
+  [[nodiscard]] bool is_installing(model::ShardId shard) const;
+  // Whether any snapshot is being installed into the present engine.
+  [[nodiscard]] bool is_ingesting() const;
+  // A snapshot that is being installed brings the keys of this shard, whose replica is closed.
+  [[nodiscard]] bool absorbs(model::ShardId shard) const;
+  [[nodiscard]] bool is_receiving(model::ShardId shard) const { return incoming_.contains(shard); }
+  // What the protocol decided about the staged snapshot.
+  void install(model::ShardId shard, const protocol::SnapshotMeta& meta);
+  void discard(model::ShardId shard);
+  [[nodiscard]] std::uint32_t active() const {
+    return static_cast<std::uint32_t>(incoming_.size());
+  }
+  [[nodiscard]] std::uint64_t installed() const { return installed_; }
+
+ private:
+  struct Incoming;
+
+  void begin(model::NodeId from, model::ShardId shard, const SnapshotChunk& chunk);
+  void write_piece(Incoming& incoming, const SnapshotChunk& chunk);
+  void end(Incoming& incoming, const SnapshotChunk& chunk);
+  void on_written(model::ShardId shard, std::uint64_t transfer, std::uint64_t sequence);
+  void on_sealed(model::ShardId shard, std::uint64_t transfer);
+  void on_staged(model::ShardId shard, std::uint64_t transfer);
+  // Through the protocol, or beneath it (repair).
+  enum class Purpose : std::uint8_t { install, repair };
+  void prepare(Incoming& incoming);
+  void try_to_install(Incoming& incoming);
+  void ingest(Incoming& incoming);
+  void repair_with(Incoming& incoming);
+  [[nodiscard]] bool may_install(const Incoming& incoming) const;
+  void on_replaced(model::ShardId shard);
+  void on_ingested(model::ShardId shard);
+  // False when the error is final.
+  [[nodiscard]] bool waits_out(Incoming& incoming, const base::Error& error);
+  void retry_later(Incoming& incoming);
+  void try_again();
+  void acknowledge(const Incoming& incoming);
+  void complete(const Incoming& incoming);
+  void refuse(model::ShardId shard, base::ErrorCode code);
+  void drop(model::ShardId shard);
+  void reply(model::NodeId to, model::ShardId shard, const SnapshotReply& reply);
+  [[nodiscard]] Incoming* find(model::ShardId shard, std::uint64_t transfer);
+
+  Context& context_;
+  std::map<model::ShardId, std::unique_ptr<Incoming>> incoming_;
+  std::uint64_t last_folder_ = 0;
+  std::uint64_t installed_ = 0;
+  std::unique_ptr<port::Timer> again_;
+  std::shared_ptr<bool> alive_;
+};
+
+}  // namespace ostraka::store

@@ -1,0 +1,489 @@
+#include "store/snapshot/snapshot_sender.h"
+
+#include "base/hash.h"
+#include "codec/log/configuration.h"
+#include "codec/cluster/directory.h"
+#include "model/replication_descriptor.h"
+#include "store/recovery/rollback.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+namespace ostraka::store {
+namespace {
+
+constexpr base::Duration kTimerInterval = base::Duration::milliseconds(20);
+constexpr std::uint64_t kBytesPerTimeout = std::uint64_t{128} << 20;
+
+// A piece may have been split before this node entered its group: the state must be from after
+// that, or it covers keys that the node holds for another shard. A leader that has just been
+// restarted is behind its own log.
+bool has(const model::Configuration& configuration, model::NodeId node) {
+  return std::ranges::any_of(
+      std::array{&configuration.voters, &configuration.voters_outgoing, &configuration.learners},
+      [node](const std::vector<model::Member>* members) {
+        return std::ranges::find(*members, node, &model::Member::id) != members->end();
+      });
+}
+
+// The receiver syncs, checks and installs whole tables, and says nothing meanwhile.
+base::Duration patience_with(const std::vector<port::TableFile>& tables, const Options& options) {
+  std::uint64_t bytes = 0;
+  for (const port::TableFile& table : tables) {
+    bytes += table.bytes;
+  }
+  return options.snapshot_timeout * static_cast<std::int64_t>(1 + (bytes / kBytesPerTimeout));
+}
+
+}  // namespace
+
+// What blocking jobs touch. Shared with them: they may outlive the transfer. At most one job at a
+// time uses it, and the reactor does not while one runs.
+struct SnapshotSender::Work {
+  port::Engine& engine;
+  port::FileSystem& files;
+  std::unique_ptr<port::EngineSnapshot> snapshot;
+  std::vector<port::FamilyRange> ranges;
+  std::string folder;
+  std::vector<port::TableFile> tables;
+  std::unique_ptr<port::File> open_file;
+  std::size_t file = 0;
+  std::uint64_t offset = 0;
+  std::string piece;
+  base::Status status;
+
+  void export_tables(base::Pace& pace) {
+    base::Result<std::vector<port::TableFile>> exported =
+        engine.export_at_pace(*snapshot, ranges, folder, pace);
+    if (exported.has_value()) {
+      tables = *std::move(exported);
+    } else {
+      status = std::unexpected(std::move(exported).error());
+    }
+  }
+
+  void read(std::size_t bytes_max) {
+    if (open_file == nullptr) {
+      base::Result<std::unique_ptr<port::File>> opened =
+          files.open(tables[file].path, port::OpenMode::read_only);
+      if (!opened.has_value()) {
+        status = std::unexpected(std::move(opened).error());
+        return;
+      }
+      open_file = *std::move(opened);
+    }
+    const std::uint64_t rest = tables[file].bytes - offset;
+    piece.resize(static_cast<std::size_t>(std::min<std::uint64_t>(rest, bytes_max)));
+    const base::Result<std::size_t> got = open_file->read_at(offset, piece);
+    if (!got.has_value()) {
+      status = std::unexpected(got.error());
+    } else if (*got != piece.size()) {
+      status = base::fail(base::ErrorCode::io_error, "an exported table is shorter than reported");
+    }
+  }
+};
+
+struct SnapshotSender::Transfer {
+  std::uint64_t id = 0;
+  model::ShardId shard;
+  model::NodeId to;
+  protocol::SnapshotMeta meta;
+  std::optional<model::ShardBounds> bounds;
+  model::Term leader_term;
+  std::shared_ptr<Work> work;
+  std::shared_ptr<base::Pace> export_pace;
+  bool job_running = false;
+  bool exported = false;
+  bool piece_ready = false;  // in work->piece
+  bool end_sent = false;
+  bool repairs = false;
+  bool is_paced = false;
+  std::optional<base::Instant> turn;  // of its next piece
+  std::uint64_t next_sequence = 0;
+  std::uint64_t acknowledged = 0;
+  std::uint64_t checksum = 0;
+  base::Instant progress;
+};
+
+SnapshotSender::SnapshotSender(Context& context)
+    : context_(context),
+      last_id_(context.options().seed),
+      timer_(context.environment().executor.make_timer([this] { on_timer(); })),
+      alive_(std::make_shared<bool>(true)) {}
+
+SnapshotSender::~SnapshotSender() {
+  *alive_ = false;
+  for (const auto& [id, transfer] : active_) {
+    transfer->export_pace->hurry();
+  }
+}
+
+void SnapshotSender::request(model::ShardId shard, const protocol::SendSnapshot& request) {
+  want({shard, request, context_.find(shard)->protocol().status().term});
+}
+
+void SnapshotSender::on_wanted(model::NodeId from, model::ShardId shard, model::LogIndex at_least) {
+  const replica::Replica* replica = context_.find(shard);
+  // Who asks another one will ask again when it knows the leader.
+  if (replica != nullptr && replica->leads() && !context_.is_damaged()) {
+    want({shard, {from, at_least}, replica->protocol().status().term, true});
+  }
+}
+
+void SnapshotSender::want(const Wanted& wanted) {
+  for (const auto& [id, transfer] : active_) {
+    if (transfer->shard == wanted.shard && transfer->to == wanted.request.to) {
+      // The protocol hears of its end, too.
+      transfer->repairs = transfer->repairs && wanted.repairs;
+      return;
+    }
+  }
+  for (Wanted& other : wanted_) {
+    if (other.shard == wanted.shard && other.request.to == wanted.request.to) {
+      other.repairs = other.repairs && wanted.repairs;
+      return;
+    }
+  }
+  wanted_.push_back(wanted);
+  // Not from within the step that asks.
+  context_.environment().executor.post([this, alive = alive_] {
+    if (*alive) {
+      start_next();
+    }
+  });
+}
+
+void SnapshotSender::on_reply(model::NodeId from, const SnapshotReply& reply) {
+  const auto found = active_.find(reply.transfer);
+  if (found == active_.end() || found->second->to != from) {
+    return;
+  }
+  Transfer& transfer = *found->second;
+  if (reply.kind == ReplyKind::progress) {
+    transfer.acknowledged = std::max(transfer.acknowledged, reply.sequence);
+    transfer.progress = context_.environment().executor.now();
+    pump(transfer);
+    return;
+  }
+  finish(transfer.id, reply.kind == ReplyKind::installed);
+}
+
+void SnapshotSender::on_disconnected(model::NodeId peer) {
+  std::vector<std::uint64_t> broken;
+  for (const auto& [id, transfer] : active_) {
+    if (transfer->to == peer && transfer->next_sequence != 0) {
+      broken.push_back(id);
+    }
+  }
+  for (const std::uint64_t id : broken) {
+    finish(id, false);
+  }
+}
+
+void SnapshotSender::forget(model::ShardId shard) {
+  std::erase_if(wanted_, [shard](const Wanted& wanted) { return wanted.shard == shard; });
+  std::vector<std::uint64_t> over;
+  for (const auto& [id, transfer] : active_) {
+    if (transfer->shard == shard) {
+      over.push_back(id);
+    }
+  }
+  for (const std::uint64_t id : over) {
+    finish(id, false);
+  }
+}
+
+std::optional<model::LogIndex> SnapshotSender::lowest(model::ShardId shard) const {
+  std::optional<model::LogIndex> lowest;
+  for (const auto& [id, transfer] : active_) {
+    if (transfer->shard == shard && (!lowest.has_value() || transfer->meta.index < *lowest)) {
+      lowest = transfer->meta.index;
+    }
+  }
+  return lowest;
+}
+
+void SnapshotSender::start_next() {
+  while (!wanted_.empty() && active_.size() < context_.options().snapshots_outgoing_max) {
+    const Wanted wanted = wanted_.front();
+    wanted_.pop_front();
+    start(wanted);
+  }
+}
+
+void SnapshotSender::start(const Wanted& wanted) {
+  replica::Replica* replica = context_.find(wanted.shard);
+  if (replica == nullptr) {
+    return;
+  }
+  kv::StateMachine& state = replica->state_machine();
+  const model::Term term = replica->protocol().status().term;
+  // The log of a shard that is appointed has no configurations.
+  const model::Configuration* const members =
+      model::descriptor_of(wanted.shard).has_external_configuration
+          ? &replica->protocol().configuration()
+          : state.configuration().get();
+  // Whoever asked may not lead yet: an engine can bring its followers up before it serves. The
+  // engine of the store must hold what is announced; after a reopening it may not, whatever the
+  // replica remembers.
+  if (term != wanted.term || replica->write_out() != state.applied() ||
+      context_.is_diverged(wanted.shard) || state.applied() < wanted.request.at_least ||
+      state.configuration() == nullptr ||
+      (state.freeze().has_value() && state.freeze()->absorbed) ||  // its keys are another shard's
+      (state.bounds().has_value() && !has(*members, wanted.request.to)) ||
+      !engine_holds(context_, wanted.shard, state).value_or(false)) {
+    if (!wanted.repairs) {
+      replica->snapshot_sent(wanted.request.to, wanted.request.at_least, false);
+    }
+    return;
+  }
+  Environment& environment = context_.environment();
+  auto transfer = std::make_unique<Transfer>();
+  transfer->id = ++last_id_;
+  transfer->shard = wanted.shard;
+  transfer->to = wanted.request.to;
+  transfer->repairs = wanted.repairs;
+  // All of one moment: between two applies.
+  transfer->meta = {state.applied(), state.applied_term(), state.configuration()};
+  transfer->bounds = state.bounds();
+  const std::vector<model::Member>& learners = members->learners;
+  transfer->is_paced =
+      state.bounds().has_value() && context_.options().copy_bytes_per_second != 0 &&
+      std::ranges::find(learners, transfer->to, &model::Member::id) != learners.end();
+  transfer->leader_term = term;
+  transfer->progress = environment.executor.now();
+  transfer->work = std::make_shared<Work>(
+      Work{environment.engine,
+           environment.files,
+           environment.engine.snapshot(),
+           state.ranges(),
+           context_.options().snapshot_folder + "/out-" + std::to_string(transfer->id),
+           {},
+           nullptr,
+           0,
+           0,
+           {},
+           {}});
+  const std::uint64_t id = transfer->id;
+  begin_export(*active_.emplace(id, std::move(transfer)).first->second);
+  timer_->arm(environment.executor.now() + kTimerInterval);
+}
+
+// A slow one has a lane of its own: it must hold up neither the pieces of the copy before it nor a
+// snapshot that a quorum waits for.
+void SnapshotSender::begin_export(Transfer& transfer) {
+  const Options& options = context_.options();
+  transfer.job_running = true;
+  transfer.export_pace =
+      std::make_shared<base::Pace>(transfer.is_paced ? options.copy_bytes_per_second : 0);
+  const std::shared_ptr<Work> work = transfer.work;
+  context_.environment().executor.run_blocking(
+      transfer.is_paced ? options.copy_lane : options.blocking_lane,
+      [work, pace = transfer.export_pace] { work->export_tables(*pace); },
+      [this, id = transfer.id, alive = alive_, work] {
+        work->snapshot.reset();
+        if (*alive) {
+          active_.contains(id) ? on_exported(id) : remove_files(work);
+        }
+      });
+}
+
+void SnapshotSender::on_exported(std::uint64_t id) {
+  Transfer& transfer = *active_.at(id);
+  transfer.job_running = false;
+  transfer.exported = true;
+  if (!transfer.work->status.has_value()) {
+    if (transfer.work->status.error().code == base::ErrorCode::corruption) {
+      context_.on_damage(transfer.work->status.error());
+    }
+    finish(id, false);
+    return;
+  }
+  std::erase_if(transfer.work->tables,
+                [](const port::TableFile& table) { return table.bytes == 0; });
+  pump(transfer);
+}
+
+// Sends what is ready, reads what is next while the window has room.
+void SnapshotSender::pump(Transfer& transfer) {
+  if (transfer.job_running || !transfer.exported) {
+    return;
+  }
+  if (transfer.next_sequence == 0 || transfer.piece_ready) {
+    send_pending(transfer);
+    return;
+  }
+  if (transfer.end_sent) {
+    return;  // waits for the installation
+  }
+  if (transfer.next_sequence - transfer.acknowledged > context_.options().snapshot_window) {
+    return;
+  }
+  if (transfer.work->file == transfer.work->tables.size()) {
+    send_pending(transfer);
+  } else if (!transfer.is_paced || has_turn(transfer)) {
+    read_piece(transfer);
+  }
+}
+
+// Each piece books the time that it takes, so transfers share the rate evenly. What was not used
+// while the timer slept may be made up for, and no more.
+bool SnapshotSender::has_turn(Transfer& transfer) {
+  const base::Instant now = context_.environment().executor.now();
+  if (!transfer.turn.has_value()) {
+    const Options& options = context_.options();
+    const Work& work = *transfer.work;
+    const std::uint64_t bytes = std::min<std::uint64_t>(work.tables[work.file].bytes - work.offset,
+                                                        options.snapshot_chunk_bytes);
+    transfer.turn = std::max(booked_until_, now - kTimerInterval);
+    booked_until_ = *transfer.turn + base::Duration::microseconds(static_cast<std::int64_t>(
+                                         bytes * 1'000'000 / options.copy_bytes_per_second));
+  }
+  if (now < *transfer.turn) {
+    return false;
+  }
+  transfer.turn.reset();
+  return true;
+}
+
+void SnapshotSender::read_piece(Transfer& transfer) {
+  transfer.job_running = true;
+  const std::shared_ptr<Work> work = transfer.work;
+  const std::size_t bytes = context_.options().snapshot_chunk_bytes;
+  context_.environment().executor.run_blocking(
+      context_.options().blocking_lane, [work, bytes] { work->read(bytes); },
+      [this, id = transfer.id, alive = alive_] {
+        if (*alive) {
+          on_piece(id);
+        }
+      });
+}
+
+void SnapshotSender::on_piece(std::uint64_t id) {
+  const auto found = active_.find(id);
+  if (found == active_.end()) {
+    return;
+  }
+  Transfer& transfer = *found->second;
+  transfer.job_running = false;
+  if (!transfer.work->status.has_value()) {
+    finish(id, false);
+    return;
+  }
+  transfer.checksum = base::hash64(transfer.work->piece, transfer.checksum);
+  transfer.piece_ready = true;
+  pump(transfer);
+}
+
+// The begin, the piece that was read, or the end: whichever is due. When the peer's queue is full
+// the timer tries again.
+void SnapshotSender::send_pending(Transfer& transfer) {
+  Work& work = *transfer.work;
+  SnapshotChunk chunk;
+  chunk.transfer = transfer.id;
+  chunk.sequence = transfer.next_sequence;
+  std::string configuration;
+  std::string bounds;
+  if (transfer.next_sequence == 0) {
+    codec::encode_configuration(*transfer.meta.configuration, configuration);
+    if (transfer.bounds.has_value()) {
+      codec::encode_bounds(*transfer.bounds, bounds);
+    }
+    chunk.bounds = bounds;
+    chunk.kind = ChunkKind::begin;
+    chunk.leader_term = transfer.leader_term;
+    chunk.index = transfer.meta.index;
+    chunk.term = transfer.meta.term;
+    chunk.configuration = configuration;
+    for (const port::TableFile& table : work.tables) {
+      chunk.files.push_back({table.family, table.bytes});
+    }
+  } else if (transfer.piece_ready) {
+    chunk.kind = ChunkKind::piece;
+    chunk.file = static_cast<std::uint32_t>(work.file);
+    chunk.offset = work.offset;
+    chunk.bytes = work.piece;
+  } else {
+    chunk.kind = ChunkKind::end;
+    chunk.checksum = transfer.checksum;
+  }
+  std::string frame;
+  encode(chunk, frame);
+  if (!context_.environment().transport.send_frame(transfer.to, peer::Channel::bulk,
+                                                   peer::FrameType::snapshot_chunk, transfer.shard,
+                                                   frame)) {
+    return;
+  }
+  ++transfer.next_sequence;
+  if (chunk.kind == ChunkKind::piece) {
+    transfer.piece_ready = false;
+    work.offset += work.piece.size();
+    if (work.offset == work.tables[work.file].bytes) {
+      ++work.file;
+      work.offset = 0;
+      work.open_file.reset();
+    }
+  }
+  transfer.end_sent = chunk.kind == ChunkKind::end;
+  pump(transfer);
+}
+
+void SnapshotSender::on_timer() {
+  const base::Instant now = context_.environment().executor.now();
+  std::vector<std::uint64_t> late;
+  std::vector<std::uint64_t> ids;
+  for (const auto& [id, transfer] : active_) {
+    ids.push_back(id);
+    // The export of a large shard takes minutes, and holds up the reads of other transfers. Given
+    // up for that, each attempt would end the same way.
+    if (transfer->job_running) {
+      transfer->progress = now;
+    } else if (now - transfer->progress >
+               patience_with(transfer->work->tables, context_.options())) {
+      late.push_back(id);
+    }
+  }
+  for (const std::uint64_t id : late) {
+    finish(id, false);
+  }
+  for (const std::uint64_t id : ids) {
+    if (const auto found = active_.find(id); found != active_.end()) {
+      pump(*found->second);
+    }
+  }
+  if (!active_.empty()) {
+    timer_->arm(now + kTimerInterval);
+  }
+}
+
+void SnapshotSender::remove_files(const std::shared_ptr<Work>& work) {
+  context_.environment().executor.run_blocking(
+      context_.options().blocking_lane,
+      [work] {
+        work->open_file.reset();
+        // Left-overs are removed at the next start in any case.
+        static_cast<void>(work->files.remove_tree(work->folder));
+      },
+      [] {});
+}
+
+void SnapshotSender::finish(std::uint64_t id, bool ok) {
+  const auto found = active_.find(id);
+  const std::unique_ptr<Transfer> transfer = std::move(found->second);
+  active_.erase(found);
+  sent_ += ok ? 1U : 0U;
+  if (transfer->exported) {
+    remove_files(transfer->work);
+  } else {
+    transfer->export_pace->hurry();  // its end removes them
+  }
+  if (replica::Replica* replica = context_.find(transfer->shard);
+      replica != nullptr && !transfer->repairs) {
+    replica->snapshot_sent(transfer->to, transfer->meta.index, ok);
+  }
+  start_next();
+}
+
+}  // namespace ostraka::store
